@@ -1,7 +1,7 @@
-// Warns in health, the log and a metric when the Kafka listener or the protocol gateways run out of connections.
+// Warns in health, the log and a metric when the Kafka listener or the protocol gateways near their connection limit.
 
 import type { GatewayFinding } from "@varve/gateway";
-import { clusterResource, principalOf, type ServerConfig, superUsersOf } from "@varve/model";
+import { clusterResource, commandAdvice, principalOf, type ServerConfig, superUsersOf } from "@varve/model";
 import { type LimitWatcher, limitWarningRatio, type Ports } from "@varve/runtime";
 
 const logIntervalMs = 60_000;
@@ -24,7 +24,8 @@ export interface ConnectionLimitOptions extends Pick<Ports, "clock" | "logger"> 
 
 /**
  * Registers the health finding and the metric of a connection limit.
- * @returns a function to call for each new socket. It logs the warning at intervals, since that visits every connection.
+ * @returns a function to call for each new socket. It logs each warning at most once a minute, since
+ * finding the largest holder visits every connection.
  */
 export function watchConnectionLimit(options: ConnectionLimitOptions): () => void {
   const { kind, config, broker, clock, logger, connectionsMax: max, openCount } = options;
@@ -55,6 +56,6 @@ function describe({ kind, config, connectionsMax, openCount, holders }: Connecti
   what += `; ${hasUsers ? principalOf(holder) : `host ${holder}`} has ${held!.length}`;
   if (!hasUsers) next = `look for a client on that host that leaks connections, or ${next}`;
   else if (!superUsersOf(config).includes(holder))
-    next = `limit that user with \`varve quota set ${holder} --connections N\`, or ${next}`;
+    next = `limit that user with ${commandAdvice("quota set", holder, "--connections", "N")}, or ${next}`;
   return { what, next };
 }
