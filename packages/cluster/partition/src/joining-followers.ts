@@ -1,4 +1,4 @@
-// Decides for which followers outside the ISR the high watermark waits.
+// Decides which followers outside the ISR the high watermark waits for.
 
 import type { NodeId, Offset } from "@varve/model";
 import type { Clock, Timer } from "@varve/runtime";
@@ -16,11 +16,12 @@ interface LagProbe {
   readonly lagMs: number;
 }
 
+/** The probe of a follower whose lag is not being measured. No report completes it, and its lag counts as infinite. */
 const endless: LagProbe = { end: Number.POSITIVE_INFINITY, sinceMs: Number.NEGATIVE_INFINITY, lagMs: 0 };
 
 /**
- * A follower joins the ISR at the high watermark, which moves on without it. One that is always an fsync behind
- * would never get there. So, as in Kafka, the high watermark waits for a follower that stays a bounded time behind.
+ * A follower joins the ISR at the high watermark, which advances without it. A follower that is always an fsync
+ * behind would never get there. So, as in Kafka, the high watermark waits for a follower whose lag is bounded.
  */
 export class JoiningFollowers {
   /** The followers that the high watermark waits for, each with the timer that ends the wait. */
@@ -35,12 +36,16 @@ export class JoiningFollowers {
     this.#released = released;
   }
 
-  /** Whether a follower's report of this end offset calls for an `update`. */
+  /** Whether `update` would start or complete a measurement of the follower's lag at this end offset. */
   needsUpdate(follower: NodeId, end: Offset): boolean {
     return !this.awaited.has(follower) && end >= (this.#probes.get(follower)?.end ?? 0);
   }
 
-  /** @param ends each follower that replicates outside the ISR, with its end offset if it lacks only records to join. */
+  /**
+   * Measures the followers' lags, starts the waits for those that stay close, and forgets the unlisted ones.
+   * @param ends each follower that replicates outside the ISR, with its end offset. That is undefined if the follower
+   * could not join even after catching up.
+   */
   update(ends: ReadonlyMap<NodeId, Offset | undefined>, logEnd: Offset): void {
     for (const [follower, probe] of this.#probes)
       if (ends.get(follower) === undefined || probe === endless) this.forget(follower);
@@ -51,7 +56,7 @@ export class JoiningFollowers {
         const probe = this.#probes.get(follower) ?? endless;
         const lagMs = nowMs - probe.sinceMs;
         this.#probes.set(follower, { end: logEnd, sinceMs: nowMs, lagMs });
-        // A follower that is still gaining may arrive without holding up any commit.
+        // A follower whose lag is still shrinking may catch up without holding up any commit.
         if (lagMs > joinLagMsMax || lagMs < probe.lagMs) continue;
         this.awaited.set(
           follower,

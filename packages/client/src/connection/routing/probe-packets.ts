@@ -1,4 +1,4 @@
-// Tests whether full-sized packets reach a broker. A VPN or an overlay network may drop them, and pass small ones.
+// Tests whether full-sized packets reach a broker. A VPN or an overlay network may drop those and pass small ones.
 
 import { failureOf } from "@varve/model";
 import { withDeadline } from "../../base/retries/deadline.ts";
@@ -8,13 +8,13 @@ import type { ClientContext } from "../client-context.ts";
 const probeBytes = 10_000;
 const probeTimeoutMs = 2_000;
 
-/** Whether the broker responds to a small request and not to a large one, twice in a row. */
+/** Whether a large request to the broker times out while a small one does not, twice in a row. */
 export async function losesLargePackets(
   { brokers, ports }: ClientContext,
   address: string,
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
-  const isTimedOut = (bytes: number) =>
+  const timesOut = (bytes: number) =>
     withDeadline(ports.clock, probeTimeoutMs, `probing ${address}`, signal, (within) =>
       // No topic sorts after this name, and any caller may list the topics that it can see.
       brokers.callAlone(address, ({ admin }) => admin.listTopics("~".repeat(bytes), 1, within)),
@@ -25,6 +25,6 @@ export async function losesLargePackets(
         return failureOf(error).code === "REQUEST_TIMED_OUT";
       },
     );
-  for (let round = 0; round < 2; round++) if (!(await isTimedOut(probeBytes)) || (await isTimedOut(1))) return false;
+  for (let attempt = 0; attempt < 2; attempt++) if (!(await timesOut(probeBytes)) || (await timesOut(1))) return false;
   return true;
 }
