@@ -1,7 +1,7 @@
 // Which records a replay or a comparison reads.
 
 import type { Isolation, LogPlaceInput, Topic } from "@varve/client";
-import { type PartitionOffsets, resolveLogPlace } from "@varve/model";
+import { type PartitionOffsets, resolveLogPlace, timestampOf } from "@varve/model";
 
 /**
  * The start or end of a replay's range. A relative time counts back from the first run. `{ group }`
@@ -12,7 +12,7 @@ export type Bound = LogPlaceInput | PartitionOffsets | { readonly group: string 
 
 /** Returns the time that a bound stood for at `nowMs`. Undefined if it is no time, or if that needs an unknown `nowMs`. */
 export function timeOfBound(bound: Bound | undefined, nowMs: number = Number.NaN): number | undefined {
-  const { timestamp } = Object(resolveLogPlace(bound, nowMs)) as { timestamp?: number };
+  const timestamp = timestampOf(resolveLogPlace(bound, nowMs));
   return Number.isNaN(timestamp) ? undefined : timestamp;
 }
 

@@ -34,3 +34,8 @@ export function bytesOfLatin1(text: string): Uint8Array {
 export function toBase64(bytes: Uint8Array): string {
   return btoa(latin1Of(bytes));
 }
+
+/** Converts a key, value or header for JSON: to text if the bytes are UTF-8, and otherwise to `{ b64 }`. */
+export function jsonFieldOf(bytes: Uint8Array | null): string | { readonly b64: string } | null {
+  return bytes && (exactTextOf(bytes) ?? { b64: toBase64(bytes) });
+}

@@ -9,12 +9,17 @@ export interface TimeRange {
   readonly untilMs: number;
 }
 
+/** Returns the time of a `{ timestamp }` bound, and undefined for any other. */
+export function timestampOf(bound: unknown): number | undefined {
+  return (bound as { timestamp?: number } | undefined)?.timestamp;
+}
+
 /**
  * Returns the time range to which a read without a group is limited, if both of its bounds are times. Otherwise a time
  * is a position: the first record at or after it.
  */
 export function timeRangeOf(from: unknown, until: unknown): TimeRange | undefined {
-  const [fromMs, untilMs] = [from, until].map((bound) => (bound as { timestamp?: number } | undefined)?.timestamp);
+  const [fromMs, untilMs] = [from, until].map(timestampOf);
   return fromMs === undefined || untilMs === undefined ? undefined : { fromMs, untilMs };
 }
 

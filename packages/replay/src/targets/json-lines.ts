@@ -1,11 +1,11 @@
 // Buffers records as JSON lines, in the format that `varve produce --input json` reads.
 
 import type { ConsumerRecord } from "@varve/client";
+import { jsonFieldOf } from "@varve/model";
 import type { OutputTarget } from "../spec.ts";
 import type { Sink, Target } from "./target.ts";
 
 const stepCharacters = 2 * 1024 * 1024;
-const strictUtf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /** Creates a replay sink that buffers records as JSON lines. Each checkpoint has one buffer of lines, or none. */
 export function lineSink<State>(
@@ -47,19 +47,6 @@ export function outputTarget({ output }: OutputTarget): Target<null> {
 }
 
 function toLine({ topic, partition, offset, timestamp, key, value, headers }: ConsumerRecord): string {
-  const pairs = headers.map((header) => [header.key, toField(header.value)]);
-  return `${JSON.stringify({ topic, partition, offset, timestamp, key: toField(key), value: toField(value), headers: pairs })}\n`;
-}
-
-function toField(bytes: Uint8Array | null): string | { readonly b64: string } | null {
-  if (bytes === null) return null;
-  try {
-    return strictUtf8.decode(bytes);
-  } catch {
-    let binary = "";
-    // Spreading the bytes would step through an iterator, which is several times slower.
-    for (let at = 0; at < bytes.length; at += 4096)
-      binary += Reflect.apply(String.fromCharCode, undefined, bytes.subarray(at, at + 4096));
-    return { b64: btoa(binary) };
-  }
+  const pairs = headers.map((header) => [header.key, jsonFieldOf(header.value)]);
+  return `${JSON.stringify({ topic, partition, offset, timestamp, key: jsonFieldOf(key), value: jsonFieldOf(value), headers: pairs })}\n`;
 }

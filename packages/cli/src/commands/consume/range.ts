@@ -8,6 +8,7 @@ import {
   partitionsOfRange,
   type TimeRange,
   timeRangeOf,
+  timestampOf,
 } from "@varve/model";
 import { UsageError } from "../../definition/command.ts";
 import type { connectionFlags, isolationFlags } from "../../definition/flag-tables.ts";
@@ -54,7 +55,7 @@ export function parseRange(flags: FlagValues<ConsumeFlags>, nowMs: number): Rang
   if (flags.until === undefined) return { partitions, from, until: flags.follow ? "never" : "end" };
   const isAfter = (start = -Infinity, end = Infinity) => start > end;
   const isReversed =
-    isAfter(timeOf(from), timeOf(until)) ||
+    isAfter(timestampOf(from), timestampOf(until)) ||
     (partitions ?? [0]).some((partition) => isAfter(offsetIn(from, partition), offsetIn(until, partition)));
   if (isReversed) throw new UsageError([`the range is empty: --until ${flags.until} is before --from ${flags.from}`]);
   const timeRange = flags.group === undefined ? timeRangeOf(from, until) : undefined;
@@ -85,7 +86,7 @@ export async function planPasses(
       `--from ${flags.from} is past the end: ${await describeLog(varve, topic, partitions && pastEnd, signal)}`,
     );
   }
-  const stopAtMs = timeOf(range.until);
+  const stopAtMs = timestampOf(range.until);
   // A future time has no offset yet: follow until then, and read the remaining backlog afterwards.
   if (flags.follow && stopAtMs !== undefined && stopAtMs > Date.now())
     return [{ ...range, until: "never", stopAtMs }, timeRange === undefined ? range : { ...range, until: "end" }];
@@ -131,8 +132,4 @@ function hasOffsets(place: Range["from" | "until"]): boolean {
 export function offsetIn(place: Range["from" | "until"] | undefined, partition: number): number | undefined {
   const bound = boundIn(place, partition);
   return typeof bound === "object" && "offset" in bound ? bound.offset : undefined;
-}
-
-function timeOf(place: Range["from" | "until"]): number | undefined {
-  return typeof place === "object" && "timestamp" in place ? place.timestamp : undefined;
 }

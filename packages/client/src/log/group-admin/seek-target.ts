@@ -1,6 +1,6 @@
 // What a group can be moved to, and the validation of a caller's target.
 
-import { ClusterError, type LogPlaceInput, resolveLogPlace } from "@varve/model";
+import { ClusterError, type LogPlaceInput, resolveLogPlace, timestampOf } from "@varve/model";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 import { keyOf } from "../../connection/routing/partition-ranges.ts";
 
@@ -54,7 +54,7 @@ export function validateSeekTarget(to: SeekTarget): void {
 
 /** Returns the time of a `{ handledAt }` target in Unix milliseconds. @throws {ClusterError} INVALID_CONFIG */
 export function handledAtMs(handledAt: LogPlaceInput, nowMs: number): number {
-  const timeMs = (resolveLogPlace(handledAt, nowMs) as { readonly timestamp?: number } | undefined)?.timestamp;
+  const timeMs = timestampOf(resolveLogPlace(handledAt, nowMs));
   if (typeof timeMs !== "number" || !(timeMs >= 0))
     throw new ClusterError("INVALID_CONFIG", 'handledAt is a time, such as "-40m" or { timestamp }');
   if (timeMs > nowMs) throw futureTime();

@@ -2,6 +2,7 @@
 
 import type { ConsumerRecord, DecodedRecord } from "@varve/client";
 import { decodedJson } from "@varve/client/tooling";
+import { exactTextOf, jsonFieldOf } from "@varve/model";
 import { ascii, checkJson } from "./json-scanner.ts";
 
 export interface RecordJsonOptions {
@@ -10,8 +11,6 @@ export interface RecordJsonOptions {
   /** Adds the member `decoded`, if the key or value has a registered schema. */
   readonly decoded?: DecodedRecord | undefined;
 }
-
-const strictUtf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 export function recordJson(record: ConsumerRecord, { embedsJson = false, decoded }: RecordJsonOptions = {}): string {
   const { topic, partition, offset, timestamp, key, value } = record;
@@ -25,14 +24,7 @@ export function recordJson(record: ConsumerRecord, { embedsJson = false, decoded
 
 /** Encodes a key or value as JSON: a string if the bytes are UTF-8, and `{"b64":…}` if not. */
 export function fieldJson(bytes: Uint8Array | null): string {
-  if (bytes === null) return "null";
-  try {
-    return JSON.stringify(strictUtf8.decode(bytes));
-  } catch {
-    let binary = "";
-    for (let at = 0; at < bytes.length; at += 4096) binary += String.fromCharCode(...bytes.subarray(at, at + 4096));
-    return `{"b64":"${btoa(binary)}"}`;
-  }
+  return JSON.stringify(jsonFieldOf(bytes));
 }
 
 /**
@@ -43,8 +35,8 @@ function embeddable(value: Uint8Array): string | undefined {
   if ((value[0] !== ascii.openBrace && value[0] !== ascii.openBracket) || value.at(-1)! <= 32) return undefined;
   try {
     checkJson(value);
-    const text = strictUtf8.decode(value);
-    return /[\r\n]|^\{\s*"b64"/.test(text) ? undefined : text;
+    const text = exactTextOf(value);
+    return text === undefined || /[\r\n]|^\{\s*"b64"/.test(text) ? undefined : text;
   } catch {
     return undefined;
   }

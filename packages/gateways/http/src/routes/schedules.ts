@@ -1,12 +1,10 @@
 // /v1/schedules: store, list, describe, pause, run and delete schedules.
 
-import { Buffer, isUtf8 } from "node:buffer";
 import type { Schedule } from "@varve/client";
 import { toField, toHeaders, toKey } from "@varve/gateway";
-import { ClusterError, scheduleLimits } from "@varve/model";
+import { ClusterError, jsonFieldOf, scheduleLimits } from "@varve/model";
 import {
   array,
-  type Field,
   integer,
   noContent,
   object,
@@ -153,17 +151,12 @@ function sourceOf(json: unknown): string {
 }
 
 function toRow({ record, problem, lastTickMs, lastMissedTickMs, ...schedule }: Schedule): ScheduleRow {
-  const headers = record.headers.map(([name, value]) => [name, jsonField(value)] as const);
+  const headers = record.headers.map(([name, value]) => [name, jsonFieldOf(value)] as const);
   return {
     ...schedule,
-    record: { key: jsonField(record.key), value: jsonField(record.value), headers },
+    record: { key: jsonFieldOf(record.key), value: jsonFieldOf(record.value), headers },
     problem: problem || null,
     lastTickMs: lastTickMs ?? null,
     lastMissedTickMs: lastMissedTickMs ?? null,
   };
-}
-
-function jsonField(bytes: Uint8Array | null): Field {
-  if (bytes === null) return null;
-  return isUtf8(bytes) ? Buffer.from(bytes).toString() : { b64: Buffer.from(bytes).toString("base64") };
 }
