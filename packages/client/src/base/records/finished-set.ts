@@ -1,14 +1,10 @@
 // Which records a group has finished in a partition, by all that its commit says.
 
-import type { PartitionRepair } from "@varve/api";
+import type { OffsetCommit } from "@varve/api";
 import { decodeFinished } from "@varve/model";
 import { OffsetSet } from "./offset-set.ts";
 
-interface Commit {
-  readonly offset: number;
-  readonly metadata: string;
-  readonly repair?: PartitionRepair | undefined;
-}
+export type Commit = { readonly offset: number } & Pick<OffsetCommit, "metadata" | "repair">;
 
 /** Returns the offsets below the committed one, those finished ahead of it, and those that a repair skips. */
 export function finishedOffsetsOf({ offset, metadata, repair }: Commit): OffsetSet {

@@ -1,6 +1,6 @@
 // A set of offsets as sorted ranges, with a text form that fits the metadata of a committed offset.
 
-import { countWhile } from "@varve/model";
+import { countWhile, getOrInsert } from "@varve/model";
 
 /** The offsets from `from` up to, but not including, `to`. */
 type Range = readonly [from: number, to: number];
@@ -143,9 +143,7 @@ export function offsetsByPartition(
   letters: readonly { readonly partition: number; readonly offset: number }[],
 ): ReadonlyMap<number, OffsetSet> {
   const sets = new Map<number, OffsetSet>();
-  for (const { partition, offset } of letters.toSorted((one, other) => one.offset - other.offset)) {
-    if (!sets.has(partition)) sets.set(partition, new OffsetSet());
-    sets.get(partition)!.add(offset, offset + 1);
-  }
+  for (const { partition, offset } of letters.toSorted((one, other) => one.offset - other.offset))
+    getOrInsert(sets, partition, () => new OffsetSet()).add(offset, offset + 1);
   return sets;
 }

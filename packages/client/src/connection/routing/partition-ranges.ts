@@ -1,7 +1,7 @@
 // The current offset range of each partition, against which lag and seeks are computed.
 
 import type { TopicDescription } from "@varve/api";
-import { ClusterError, type Offset, type PendingEnd, type TopicId } from "@varve/model";
+import { errorOf, type Offset, type PendingEnd, type TopicId } from "@varve/model";
 import { anySignal } from "@varve/runtime";
 import { entriesMax } from "@varve/transport-grpc";
 import type { ClientContext } from "../client-context.ts";
@@ -48,9 +48,8 @@ export async function describeTopics(
       signal,
     )) {
       if (outcome.kind === "ok") topics.push(outcome.value);
-      else if (ifMissing === "throw" || outcome.failure.code !== "UNKNOWN_TOPIC_OR_PARTITION") {
-        throw new ClusterError(outcome.failure.code, outcome.failure.message);
-      }
+      else if (ifMissing === "throw" || outcome.failure.code !== "UNKNOWN_TOPIC_OR_PARTITION")
+        throw errorOf(outcome.failure);
     }
   }
   return topics;

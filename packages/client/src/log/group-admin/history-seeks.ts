@@ -16,18 +16,21 @@ export interface GroupEvent {
 }
 
 export function eventsOf(entries: readonly OffsetHistoryEntry[]): GroupEvent[] {
-  return entries
-    .filter(({ cause }) => cause !== "interval" && cause !== "now")
-    .map(({ timeMs, cause, topics }) => {
-      const offsets = topics.flatMap(({ topicName: topic, positions }) =>
-        positions
-          .filter(({ offset, before }) => (cause === "seek" ? offset !== before : offset >= 0))
-          .map(({ partition, offset, before }) => {
-            return { topic, partition, offset, ...(cause === "seek" && before >= 0 && { before }) };
-          }),
-      );
-      return { timeMs, cause, offsets };
+  const events = entries.filter(({ cause }) => cause !== "interval" && cause !== "now");
+  return events.map((entry) => {
+    const { timeMs, cause } = entry;
+    const offsets = listedPositions(entry).map(({ topic, partition, offset, before }) => {
+      return { topic, partition, offset, ...(cause === "seek" && before >= 0 && { before }) };
     });
+    return { timeMs, cause, offsets };
+  });
+}
+
+/** Returns the positions that a seek has moved, or for another entry those that have an offset. */
+function listedPositions({ cause, topics }: OffsetHistoryEntry) {
+  return topics
+    .flatMap(({ topicName: topic, positions }) => positions.map((position) => ({ topic, ...position })))
+    .filter(({ offset, before }) => (cause === "seek" ? offset !== before : offset >= 0));
 }
 
 /**
@@ -38,15 +41,11 @@ export function offsetsBeforeSeek(
   groupId: string,
   entries: readonly OffsetHistoryEntry[],
 ): (SeekOffset & { readonly mayRepeat: boolean })[] {
-  const movesOf = ({ topics }: OffsetHistoryEntry) =>
-    topics.flatMap(({ topicName: topic, positions }) =>
-      positions.flatMap(({ partition, offset, before, until }) =>
-        offset === before ? [] : { topic, partition, offset: before, mayRepeat: until > before },
-      ),
-    );
-  const seek = entries.findLast((entry) => entry.cause === "seek" && movesOf(entry).length > 0);
-  const offsets = seek && movesOf(seek).filter(({ offset }) => offset >= 0);
-  if (offsets?.length) return offsets;
+  const seeks = entries.filter(({ cause }) => cause === "seek").map(listedPositions);
+  const offsets = (seeks.findLast((moves) => moves.length > 0) ?? []).flatMap(({ topic, partition, before, until }) =>
+    before < 0 ? [] : { topic, partition, offset: before, mayRepeat: until > before },
+  );
+  if (offsets.length > 0) return offsets;
   throw new ClusterError("INVALID_CONFIG", `the history of group ${groupId} has no seek that replaced an offset`);
 }
 

@@ -8,18 +8,13 @@ import type {
   PartitionRepair,
   TopicPartitions,
 } from "@varve/api";
-import { ClusterError, type Offset, offsetsTopicName } from "@varve/model";
+import { ignoring, offsetsTopicName } from "@varve/model";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
 import { listShards, type ShardListing } from "../../connection/routing/list-shards.ts";
 
 /** A group's committed position in one partition. */
-export interface GroupOffset extends TopicPartition {
-  /** The offset of the next record to read. */
-  readonly offset: Offset;
-  /** The leader epoch of the last record read, if known. */
-  readonly leaderEpoch: number | undefined;
-  readonly metadata: string;
+export interface GroupOffset extends TopicPartition, Pick<CommittedOffset, "offset" | "leaderEpoch" | "metadata"> {
   /** When the offset was committed, in Unix milliseconds. */
   readonly commitTimeMs: number;
   /** The repair that is running at this offset. */
@@ -40,9 +35,7 @@ export function describeGroup(
 }
 
 /** A rejection handler that turns a missing group into undefined. */
-export function ignoreMissingGroup(error: unknown): undefined {
-  if (!(error instanceof ClusterError && error.code === "GROUP_ID_NOT_FOUND")) throw error;
-}
+export const ignoreMissingGroup: (error: unknown) => undefined = /* @__PURE__ */ ignoring("GROUP_ID_NOT_FOUND");
 
 /**
  * Fetches a group's committed offsets.

@@ -1,7 +1,7 @@
 // Warns of what a seek does to redriven records. Such a record is a second copy in its topic, reserved for one group
 // id. A group that goes back gets the original and the copy, and a copy of the group gets neither.
 
-import { groupIdLengthMax, redriveProgressSuffix, toFailure } from "@varve/model";
+import { groupIdLengthMax, ignoring, redriveProgressSuffix } from "@varve/model";
 import { withDeadline } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { keyOf, type PartitionRange } from "../../connection/routing/partition-ranges.ts";
@@ -96,10 +96,6 @@ async function describeCopies(
 async function hasRedriven(context: ClientContext, groupId: string, signal: AbortSignal | undefined): Promise<boolean> {
   const progressGroup = groupId + redriveProgressSuffix;
   if (progressGroup.length > groupIdLengthMax) return false;
-  try {
-    return (await fetchOffsets(context, progressGroup, signal)).length > 0;
-  } catch (error) {
-    if (toFailure(error).code !== "GROUP_AUTHORIZATION_FAILED") throw error;
-    return false;
-  }
+  const offsets = await fetchOffsets(context, progressGroup, signal).catch(ignoring("GROUP_AUTHORIZATION_FAILED"));
+  return offsets !== undefined && offsets.length > 0;
 }

@@ -1,8 +1,8 @@
 // Replaces a running group's offsets in one topic, while the coordinator withholds that topic from the members.
 
 import type { PartitionRepair } from "@varve/api";
-import { ClusterError, type Offset, type TopicId } from "@varve/model";
-import { sleep } from "@varve/runtime";
+import { ClusterError, hasCode, type Offset, type TopicId } from "@varve/model";
+import { retry, sleep } from "@varve/runtime";
 import type { CoordinatorCall } from "../../connection/brokers/coordinator-calls.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { fetchOffsets, type GroupOffset } from "./queries.ts";
@@ -72,15 +72,10 @@ export async function commitRepair(context: ClientContext, groupId: string, requ
     }
   }
 
+  const shouldRetry = (error: unknown, failures: number) =>
+    hasCode(error, "REBALANCE_IN_PROGRESS") && failures < attemptsMax;
   try {
-    for (let attempt = 1; ; attempt++) {
-      try {
-        return await commitOnce();
-      } catch (error) {
-        if (!(error instanceof ClusterError && error.code === "REBALANCE_IN_PROGRESS") || attempt === attemptsMax)
-          throw error;
-      }
-    }
+    await retry(commitOnce, { clock, signal, backoff: 0, shouldRetry });
   } finally {
     // If this fails, the lease runs out.
     await withhold(0).catch(() => {});

@@ -1,7 +1,7 @@
 // Counts the records that a seek repeats or skips, and rejects or warns of the seeks that would do so by accident.
 
 import { ClusterError, listFirst, notePrefix } from "@varve/model";
-import { finishedOffsetsOf, remainingRepeats } from "../../base/records/finished-set.ts";
+import { type Commit, finishedOffsetsOf, remainingRepeats } from "../../base/records/finished-set.ts";
 import { byPartition, keyOf, type PartitionRange } from "../../connection/routing/partition-ranges.ts";
 import type { GroupOffset } from "./queries.ts";
 import type { SeekOffset } from "./seek-target.ts";
@@ -13,7 +13,6 @@ export interface SeekEffect {
   readonly skips: number;
 }
 
-type Commit = Parameters<typeof finishedOffsetsOf>[0];
 type Move = PartitionRange & SeekOffset & SeekEffect;
 
 export function seekEffect(
