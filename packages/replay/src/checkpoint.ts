@@ -23,6 +23,8 @@ export interface ReplayCounts {
   expired: number;
 }
 
+export const noCounts: Readonly<ReplayCounts> = { written: 0, bytes: 0, filtered: 0, expired: 0 };
+
 /** A record that a URL has rejected, and that the replay has set aside. It stays in the source topic. */
 export interface RejectedRecord {
   readonly partition: number;
@@ -53,7 +55,7 @@ export interface Progress {
 }
 
 export function startOf(range: TopicRange): Progress {
-  return { range, remaining: range.partitions, counts: { written: 0, bytes: 0, filtered: 0, expired: 0 } };
+  return { range, remaining: range.partitions, counts: { ...noCounts } };
 }
 
 export interface Checkpoint extends Progress {

@@ -1,6 +1,6 @@
 // Swaps two files with a hard link, since Node has no `renameat2`.
 
-import { DiskError } from "@varve/runtime";
+import { ignoreMissingFile } from "@varve/runtime";
 import type { Directory } from "./context.ts";
 
 /** The temporary name of the replaced file while two files are swapped. Nothing reads it. */
@@ -19,7 +19,5 @@ export async function exchange(directory: Directory, from: string, to: string): 
 
 /** Removes the link that a crash during `exchange` leaves behind. */
 export async function cleanUpExchange(directory: Directory): Promise<void> {
-  await directory.hardLinks?.remove(spareName).catch((error: unknown) => {
-    if (!(error instanceof DiskError && error.kind === "not-found")) throw error;
-  });
+  await directory.hardLinks?.remove(spareName).catch(ignoreMissingFile);
 }

@@ -229,8 +229,7 @@ class Variables {
 
   /** The record's headers by name. The first of repeated headers wins, as in `ConsumerRecord.header`. */
   get headers(): ReadonlyMap<string, string | null> {
-    const headers = this.#record.headers().toReversed();
-    return new Map(headers.map(({ key, value }) => [key, decode(value)]));
+    return new Map(Array.from(this.headerBytes, ([key, value]) => [key, decode(value)]));
   }
 
   get keyBytes(): Uint8Array | null {

@@ -14,6 +14,6 @@ export type { RepairCounts } from "./repair/scan.ts";
 export { type ReplayResult, type RunOptions, runReplay } from "./run.ts";
 export type { Bound, Selection } from "./selection.ts";
 export type { Handler, ReplaySpec, ReplayTarget } from "./spec.ts";
-export type { ReplayProgress } from "./step-writer.ts";
+export type { ReplayProgress } from "./summary.ts";
 export type { TypedReplaySpec, TypedSelection } from "./typed.ts";
 export { verifyReplay } from "./verify.ts";

@@ -32,38 +32,28 @@ export function rangeOfPlan(plan: PlannedRange, id: string, source: TopicDescrip
   if (typeof plan?.id !== "string" || typeof plan.resolved?.topicId !== "string") throw malformed;
   if (!["new", "unfinished", "finished"].includes(plan.status)) throw malformed;
   if (plan.id !== id) throw new ReplayError("invalid", "the plan was made for another source, range, filter or target");
-  const {
-    topicId,
-    partitionCount,
-    withheld,
-    originals,
-    timeRange,
-    eras = {},
-    isolation = "read-committed",
-  } = plan.resolved;
-  if (topicId !== source.topicId)
+  if (plan.resolved.topicId !== source.topicId)
     throw new ReplayError(
       "outdated-plan",
       `topic ${source.name} is not the one that the plan was made for: it has another id`,
     );
-  const areValid = (ranges: readonly PartitionRange[]) =>
-    Array.isArray(ranges) &&
-    ranges.length > 0 &&
-    ranges.every((range, at) => isValid(range, partitionCount) && range.partition > (ranges[at - 1]?.partition ?? -1));
-  const hasCount = Number.isInteger(partitionCount) && partitionCount <= source.partitions.length;
-  if (!hasCount || ![plan.partitions, withheld ?? plan.partitions, originals ?? plan.partitions].every(areValid))
-    throw malformed;
-  if (timeRange !== undefined && ![timeRange?.fromMs, timeRange?.untilMs].every(Number.isSafeInteger)) throw malformed;
-  if (Object(eras) !== eras || !["read-committed", "read-uncommitted"].includes(isolation)) throw malformed;
+  if (!isWellFormed(plan, source)) throw malformed;
   const partitions = plan.partitions.map(({ partition, from, until }) => ({ partition, from, until }));
   return { ...plan.resolved, topic: source.name, partitions };
 }
 
-function isValid(range: PartitionRange, partitionCount: number): boolean {
-  const { partition, from, until } = Object(range) as PartitionRange;
-  return (
-    [partition, from, until].every(Number.isSafeInteger) && partition < partitionCount && 0 <= from && from <= until
-  );
+function isWellFormed({ partitions, resolved }: PlannedRange, source: TopicDescription): boolean {
+  const { partitionCount, withheld, originals, timeRange, eras = {}, isolation = "read-committed" } = resolved;
+  if (!Number.isInteger(partitionCount) || partitionCount > source.partitions.length) return false;
+  if (timeRange !== undefined && ![timeRange?.fromMs, timeRange?.untilMs].every(Number.isSafeInteger)) return false;
+  if (Object(eras) !== eras || !["read-committed", "read-uncommitted"].includes(isolation)) return false;
+  const isValid = (range: PartitionRange, at: number, all: readonly PartitionRange[]) => {
+    const { partition, from, until } = Object(range) as PartitionRange;
+    if (![partition, from, until].every(Number.isSafeInteger)) return false;
+    return (all[at - 1]?.partition ?? -1) < partition && partition < partitionCount && 0 <= from && from <= until;
+  };
+  const lists = [partitions, withheld ?? partitions, originals ?? partitions];
+  return lists.every((ranges) => Array.isArray(ranges) && ranges.length > 0 && ranges.every(isValid));
 }
 
 /**

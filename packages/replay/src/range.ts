@@ -5,13 +5,14 @@ import { resolveLogPlace } from "@varve/client/tooling";
 import {
   boundIn,
   decodeFinished,
-  failureOf,
+  hasCode,
   isPartitionOffsets,
   listFirst,
   type PartitionOffsets,
   partitionsOfRange,
   type TimeRange,
   timeRangeOf,
+  timestampOf,
 } from "@varve/model";
 import type { Context } from "./context.ts";
 import { ReplayError } from "./error.ts";
@@ -73,12 +74,12 @@ export function offsetCount(partitions: readonly PartitionRange[]): number {
   return partitions.reduce((sum, { from, until }) => sum + until - from, 0);
 }
 
-/** Looks up the start or end offset of each partition, in the given order. */
+/** Looks up the start or end offset of each given partition in that order, or else of all partitions. */
 export async function logBounds(
   { varve, signal }: Context,
   topic: string,
   end: "earliest" | "latest",
-  partitions: readonly number[],
+  partitions?: readonly number[],
   isolation: Isolation = "read-uncommitted",
 ): Promise<number[]> {
   return (await varve.admin.listOffsets(topic, end, { partitions, isolation, signal })).map(({ offset }) => offset!);
@@ -138,16 +139,14 @@ export async function resolveRange(
       `the range starts at offset ${Math.min(...froms)}, but ${topic} ends at offset ${Math.max(...ends)}${hasOpenTransaction ? " while a transaction is open" : ""}`,
     );
   }
-  const ranges = partitions.map((partition, at) => {
-    const end = Math.min(untils[at]!, ends[at]!);
-    return { partition, from: Math.min(froms[at]!, end), until: end };
-  });
+  const ranges = rangesIn(log, [froms, untils]);
   const isEmpty = offsetCount(ranges) === 0;
   const isReversed = froms.some((offset, at) => offset > untils[at]! && untils[at]! < ends[at]!);
-  if (timeOf(from) > timeOf(until) || (isReversed && (isEmpty || [from, until].every(isPartitionOffsets)))) {
+  const [fromMs = 0, untilMs = Number.POSITIVE_INFINITY] = [from, until].map(timestampOf);
+  if (fromMs > untilMs || (isReversed && (isEmpty || [from, until].every(isPartitionOffsets)))) {
     throw new ReplayError("invalid", "the range ends before it starts; are from and until swapped?");
   }
-  if (isEmpty && timeOf(from) > nowMs) throw new ReplayError("invalid", "the range starts in the future");
+  if (isEmpty && fromMs > nowMs) throw new ReplayError("invalid", "the range starts in the future");
   return {
     topic,
     topicId: description.topicId,
@@ -164,6 +163,14 @@ export async function resolveRange(
   };
 }
 
+/** Pairs each partition's start and end offset, and keeps both within the log's end. */
+function rangesIn({ partitions, ends }: LogExtent, [froms, untils]: Located): PartitionRange[] {
+  return partitions.map((partition, at) => {
+    const until = Math.min(untils[at]!, ends[at]!);
+    return { partition, from: Math.min(froms[at]!, until), until };
+  });
+}
+
 /** Finds the offsets between two bounds that lie at or above the last stable offsets. */
 async function findWithheld(
   context: Context,
@@ -171,14 +178,8 @@ async function findWithheld(
   stableEnds: readonly number[],
   bounds: Bounds,
 ): Promise<PartitionRange[] | undefined> {
-  const [froms, untils] = await locateBounds(context, log, bounds);
-  const withheld = nonEmpty(
-    log.partitions.map((partition, at) => ({
-      partition,
-      from: Math.max(froms[at]!, stableEnds[at]!),
-      until: Math.min(untils[at]!, log.ends[at]!),
-    })),
-  );
+  const ranges = rangesIn(log, await locateBounds(context, log, bounds));
+  const withheld = nonEmpty(ranges.map((one, at) => ({ ...one, from: Math.max(one.from, stableEnds[at]!) })));
   return withheld.length === 0 ? undefined : withheld;
 }
 
@@ -234,11 +235,6 @@ function absolute(name: string, given: Bound, nowMs: number): AbsoluteBound {
   throw new ReplayError("invalid", `${name} must be ${forms}, not ${JSON.stringify(given)}`);
 }
 
-/** Returns a bound's timestamp. If the bound is not a time, returns NaN, which fails every comparison. */
-function timeOf(bound: AbsoluteBound): number {
-  return typeof bound === "object" && "timestamp" in bound ? bound.timestamp : Number.NaN;
-}
-
 interface LogExtent {
   readonly topic: string;
   readonly partitions: readonly number[];
@@ -254,15 +250,14 @@ async function locateHandled(
   partitions: readonly number[],
   [from, until]: Bounds,
 ): Promise<Bounds> {
-  const fromMs = from === "earliest" ? undefined : timeOf(from);
-  const untilMs = until === "latest" ? undefined : timeOf(until);
-  if ([fromMs, untilMs].includes(Number.NaN))
+  const [fromMs, untilMs] = [from, until].map(timestampOf);
+  if ((fromMs === undefined && from !== "earliest") || (untilMs === undefined && until !== "latest"))
     throw new ReplayError("invalid", `the bounds of what group ${handledBy} handled must be times, or be left out`);
   const { varve, signal } = context;
   const handled = await varve.admin.groups
     .handledBetween(handledBy!, { topic, fromMs, untilMs, signal })
     .catch((cause: unknown) => {
-      if (failureOf(cause).code !== "GROUP_ID_NOT_FOUND") throw cause;
+      if (!hasCode(cause, "GROUP_ID_NOT_FOUND")) throw cause;
       const advice = "a queue has no history, so select its jobs by when they were written";
       throw new ReplayError("not-found", `there is no consumer group ${handledBy}; ${advice}`, { cause });
     });
@@ -278,12 +273,10 @@ async function locateHandled(
   return [{ offsets: froms }, { offsets: untils }];
 }
 
-/** Returns the start offsets and the end offsets for two bounds, each in the order of the log's partitions. */
-async function locateBounds(
-  context: Context,
-  log: LogExtent,
-  [from, until]: Bounds,
-): Promise<[readonly number[], readonly number[]]> {
+/** The start offsets and the end offsets for two bounds, each in the order of the log's partitions. */
+type Located = readonly [froms: readonly number[], untils: readonly number[]];
+
+async function locateBounds(context: Context, log: LogExtent, [from, until]: Bounds): Promise<Located> {
   const timeRange = timeRangeOf(from, until);
   if (timeRange === undefined) return [await locate(context, log, from), await locate(context, log, until, true)];
   const { topic, partitions, isolation, ends } = log;

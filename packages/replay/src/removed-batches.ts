@@ -6,7 +6,8 @@
 
 import { invariant } from "@varve/model";
 import { baseSequenceOf, sequenceMinus, sequencePlus } from "@varve/record";
-import type { Checkpoint } from "./checkpoint.ts";
+import { type Checkpoint, saveCheckpoint } from "./checkpoint.ts";
+import type { Directory } from "./context.ts";
 import type { PartitionRange } from "./range.ts";
 import type { Replay } from "./replay.ts";
 import { isReduced, readFirstRecord } from "./targets/batch-origins.ts";
@@ -40,16 +41,20 @@ export async function neededOffsets(replay: Replay, saved: TopicCheckpoint): Pro
 }
 
 /**
- * Finds out which of a step's removed batches the target has, and moves the replay back to the first that it lacks.
- * It may be repeated after a crash.
- * @returns a checkpoint with only whole batches.
+ * Replaces a checkpoint that omits records by one with only whole batches. It finds out which of the removed batches
+ * the target has, and moves the replay back to the first that it lacks. It may be repeated after a crash.
  */
-export async function settleRemoved(replay: Replay, saved: TopicCheckpoint): Promise<TopicCheckpoint> {
-  let current = saved;
-  for (const partition of new Set(entriesOf(saved).flatMap((entry) => (isRemoved(entry) ? entry.partition : []))))
+export async function completeCheckpoint(replay: Replay, directory: Directory, saved: Checkpoint): Promise<Checkpoint> {
+  // A resume may send a batch in pieces, and only the batch's bytes let the next run continue in its middle.
+  await saveCheckpoint(replay.varve, directory, saved);
+  if (!saved.step.needsSource) return saved;
+  let current = saved as TopicCheckpoint;
+  for (const partition of new Set(entriesOf(current).flatMap((entry) => (isRemoved(entry) ? entry.partition : []))))
     current = await settlePartition(replay, current, partition);
   const { origins: _, ...state } = current.step.state;
-  return { ...current, step: { state, chunks: current.step.chunks } };
+  const settled = { ...current, step: { state, chunks: current.step.chunks } };
+  await saveCheckpoint(replay.varve, directory, settled);
+  return settled;
 }
 
 /** Sends a partition's pending batches in order, until the target stores only the first record of one. */

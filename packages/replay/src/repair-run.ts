@@ -5,17 +5,16 @@ import type { GroupOffset } from "@varve/client";
 import { finishedOffsetsOf, isForeignCopy, remainingRepeats } from "@varve/client/tooling";
 import { failureOf, invariant, queueHeaders, uuidToText } from "@varve/model";
 import { sleep } from "@varve/runtime";
-import { type Progress, type ReplayCounts, saveCheckpoint } from "./checkpoint.ts";
+import { noCounts, type Progress, saveCheckpoint } from "./checkpoint.ts";
 import type { Directory } from "./context.ts";
 import { ReplayError } from "./error.ts";
 import { type TopicRange, withoutExpired } from "./range.ts";
 import { type HandOver, QueueRepair } from "./repair/queue-repair.ts";
 import { type IsSelected, type RepairCounts, RepairScan } from "./repair/scan.ts";
-import type { Replay } from "./replay.ts";
+import { labelOf, type Replay } from "./replay.ts";
 import { isSelected } from "./selector.ts";
 import type { GroupTarget } from "./spec.ts";
-import type { ReplayProgress } from "./step-writer.ts";
-import { selectionIn } from "./summary.ts";
+import type { ReplayProgress } from "./summary.ts";
 
 const pollMsMin = 20;
 const pollMsMax = 1_000;
@@ -173,7 +172,7 @@ export class Repair {
       if (total - remaining !== written) movedMs = nowMs;
       written = total - remaining;
       const timeLeftMs = written > before ? (remaining * (nowMs - startMs)) / (written - before) : undefined;
-      onProgress?.({ ...countsOf(written), total, remaining, timeLeftMs });
+      onProgress?.({ ...noCounts, written, total, remaining, timeLeftMs });
       if (nowMs - movedMs >= stalledMs) {
         movedMs = nowMs;
         onWait?.(
@@ -197,27 +196,13 @@ export class Repair {
   }
 
   async #save(directory: Directory | undefined, isFinished: boolean, warnings: string[] = []): Promise<Outcome> {
-    const { varve, specId, spec, target } = this.#replay;
-    const range = this.#range;
     const filtered = Math.min(this.#total, this.#state.handOver?.skipped ?? 0);
-    const counts = { ...countsOf(isFinished ? this.#total - filtered : 0), filtered };
-    if (directory === undefined) return { counts, warnings };
-    await saveCheckpoint(varve, directory, {
-      specId,
-      selection: selectionIn(spec),
-      targetLabel: target.label,
-      savedAtMs: varve.raw.ports.clock.wallMs(),
-      range,
-      remaining: range.partitions.map((one) => (this.#state.isGiven ? { ...one, from: one.until } : one)),
-      counts,
-      warnings,
-      isFinished,
-      step: { state: this.#state, chunks: [] },
-    });
+    const counts = { ...noCounts, written: isFinished ? this.#total - filtered : 0, filtered };
+    const range = this.#range;
+    const remaining = range.partitions.map((one) => (this.#state.isGiven ? { ...one, from: one.until } : one));
+    const step = { state: this.#state, chunks: [] };
+    const checkpoint = { ...labelOf(this.#replay), range, remaining, counts, warnings, isFinished, step };
+    if (directory !== undefined) await saveCheckpoint(this.#replay.varve, directory, checkpoint);
     return { counts, warnings };
   }
-}
-
-function countsOf(written: number): ReplayCounts {
-  return { written, bytes: 0, filtered: 0, expired: 0 };
 }

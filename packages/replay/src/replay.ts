@@ -9,6 +9,7 @@ import { nodePorts } from "./node/ports.ts";
 import { filterOf, type SelectionFilter } from "./selector.ts";
 import { checkPositive, type ReplaySpec } from "./spec.ts";
 import { locateState, type StateLocation, type StateLookup } from "./state-path.ts";
+import { selectionIn } from "./summary.ts";
 import { fileTarget } from "./targets/file.ts";
 import { groupTarget } from "./targets/group.ts";
 import { handlerTarget } from "./targets/handler.ts";
@@ -41,6 +42,12 @@ export async function identifyReplay(context: Context, spec: ReplaySpec, options
   const lookup = { ...context, spec, ports, source, target, specId: idOf(identity) };
   const location = await locateState(lookup, idOf([clusterId, ...identity]));
   return { ...lookup, ...location, filter, repairSizeMax: options.repairSizeMax };
+}
+
+/** Returns the fields by which a checkpoint that is saved now names its replay. */
+export function labelOf({ varve, specId, spec, target }: Replay): Partial<Checkpoint> {
+  const savedAtMs = Math.floor(varve.raw.ports.clock.wallMs());
+  return { specId, selection: selectionIn(spec), targetLabel: target.label, savedAtMs };
 }
 
 /**

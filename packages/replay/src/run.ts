@@ -2,25 +2,18 @@
 
 import type { TopicRef, Varve } from "@varve/client";
 import { anySignal, DiskError, type DiskLock } from "@varve/runtime";
-import {
-  type Checkpoint,
-  type Progress,
-  type RejectedRecord,
-  type ReplayCounts,
-  recoverDirectory,
-  saveCheckpoint,
-  startOf,
-} from "./checkpoint.ts";
+import { type Progress, type RejectedRecord, type ReplayCounts, recoverDirectory, startOf } from "./checkpoint.ts";
 import type { Directory, ReplayOptions } from "./context.ts";
 import { CopyLoop } from "./copy-loop.ts";
 import { ReplayError } from "./error.ts";
 import type { FilterFailures } from "./filter.ts";
 import { prepare, type ReplayPlan, withFindings } from "./plan.ts";
-import { settleRemoved, type TopicCheckpoint } from "./removed-batches.ts";
+import { completeCheckpoint } from "./removed-batches.ts";
 import { Repair } from "./repair-run.ts";
 import { identifyReplay, type Replay } from "./replay.ts";
 import { withEras } from "./source-loss.ts";
-import { type ReplayProgress, StepWriter } from "./step-writer.ts";
+import { StepWriter } from "./step-writer.ts";
+import type { ReplayProgress } from "./summary.ts";
 import { type TypedReplaySpec, untypedSpec } from "./typed.ts";
 import { compactionWarnings, rejectionWarnings } from "./warnings.ts";
 
@@ -81,7 +74,7 @@ export async function runReplay<T extends TopicRef>(
   const repair = "group" in spec.to ? await Repair.prepare(replay, range, found?.step.state) : undefined;
   const plan = repair === undefined ? prepared : withFindings(replay, prepared, { repeats: repair.counts });
   options.onPlan?.(plan);
-  const saved = isRebuilt ? await completeCheckpoint(replay, directory!, found as TopicCheckpoint) : found;
+  const saved = isRebuilt ? await completeCheckpoint(replay, directory!, found!) : found;
   let progress = saved ?? startOf(range);
   if (plan.status !== "finished" && repair !== undefined) {
     progress = { ...progress, ...(await repair.run(directory, options.onProgress)) };
@@ -108,16 +101,6 @@ async function finish(replay: Replay, copied: Progress, steps: StepWriter): Prom
   ];
   await steps.flush({ ...copied, warnings }, true);
   return { ...copied, warnings };
-}
-
-/** Replaces a checkpoint that omits records by one that holds every pending batch whole. */
-async function completeCheckpoint(replay: Replay, directory: Directory, rebuilt: TopicCheckpoint): Promise<Checkpoint> {
-  // A resume may send a batch in pieces, and only the batch's bytes let the next run continue in its middle.
-  await saveCheckpoint(replay.varve, directory, rebuilt);
-  if (!rebuilt.step.needsSource) return rebuilt;
-  const settled = await settleRemoved(replay, rebuilt);
-  await saveCheckpoint(replay.varve, directory, settled);
-  return settled;
 }
 
 async function lock(directory: Directory, path: string): Promise<DiskLock> {

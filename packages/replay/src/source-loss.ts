@@ -21,6 +21,9 @@ interface LastBatch {
 /** The factor by which the search for a range's last batch widens in each attempt, backwards from the range's end. */
 const windowGrowth = 256;
 
+export const restartAdvice =
+  "Restart the replay to send all that the range holds now; the target keeps what it has received, unless you delete it first";
+
 /** Adds `eras` to a range that lacks them. `checkSource` later detects lost records by them. */
 export async function withEras(context: Context, range: TopicRange): Promise<TopicRange> {
   if (range.eras !== undefined) return range;
@@ -50,12 +53,8 @@ export async function checkSource(
 }
 
 export function sourceLossError(topic: string, partition: number): ReplayError {
-  return new ReplayError(
-    "stale",
-    `${topic}-${partition} has lost records of this replay's range, as after a forced promotion or a restore, ` +
-      "and the target may hold some of them. Restart the replay to send all that the range holds now; " +
-      "the target keeps what it has received, unless you delete it first",
-  );
+  const loss = `${topic}-${partition} has lost records of this replay's range, as after a forced promotion or a restore`;
+  return new ReplayError("stale", `${loss}, and the target may hold some of them. ${restartAdvice}`);
 }
 
 /** Finds the last batch in each partition's range. A partition whose range holds no batch is left out. */

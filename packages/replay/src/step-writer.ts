@@ -3,28 +3,12 @@
 
 import { hasCode } from "@varve/model";
 import type { Clock } from "@varve/runtime";
-import {
-  type Checkpoint,
-  commitCheckpoint,
-  type Progress,
-  type ReplayCounts,
-  saveCheckpoint,
-  stageCheckpoint,
-} from "./checkpoint.ts";
+import { type Checkpoint, commitCheckpoint, type Progress, saveCheckpoint, stageCheckpoint } from "./checkpoint.ts";
 import type { Directory } from "./context.ts";
 import { offsetCount } from "./range.ts";
-import type { Replay } from "./replay.ts";
-import { selectionIn } from "./summary.ts";
+import { labelOf, type Replay } from "./replay.ts";
+import type { ReplayProgress } from "./summary.ts";
 import type { Sink } from "./targets/target.ts";
-
-export interface ReplayProgress extends Readonly<ReplayCounts> {
-  /** The number of offsets in the replay's range. */
-  readonly total: number;
-  /** The number of offsets that the replay has yet to process. */
-  readonly remaining: number;
-  /** The time left, estimated from this run's average rate; undefined until that is known. */
-  readonly timeLeftMs: number | undefined;
-}
 
 interface StepWriterOptions {
   readonly directory?: Directory | undefined;
@@ -63,11 +47,8 @@ export class StepWriter {
   /** Waits for the previous checkpoint, and then starts to save and write the sink's records. */
   async seal(progress: Progress, isFinished = false): Promise<void> {
     await this.#saving;
-    const { specId, spec, target } = this.#replay;
     const step = this.sink.seal(progress.remaining);
-    const savedAtMs = Math.floor(this.#clock.wallMs());
-    const listed = { selection: selectionIn(spec), targetLabel: target.label, savedAtMs };
-    const checkpoint = { ...progress, ...listed, specId, isFinished, step };
+    const checkpoint = { ...progress, ...labelOf(this.#replay), isFinished, step };
     this.#saving = this.#save({ ...checkpoint, step: step.reduced ?? step }, this.#writing);
     this.#writing = this.#saving.then(() => this.#write(checkpoint));
     this.#writing.catch((error: unknown) => this.#options.failure?.abort(error));

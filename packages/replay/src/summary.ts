@@ -1,5 +1,6 @@
-// Describes a replay's selection, range and progress, for its plan and for the list of replays.
+// Describes a replay's selection, range and progress, for its plan, its callers and the list of replays.
 
+import type { ReplayCounts } from "./checkpoint.ts";
 import { offsetCount, type PartitionRange, type TopicRange } from "./range.ts";
 import { type Selection, timeOfBound } from "./selection.ts";
 
@@ -18,6 +19,11 @@ export interface RangeSummary {
   readonly total: number;
   /** The number of offsets that the replay has yet to process. */
   readonly remaining: number;
+}
+
+export interface ReplayProgress extends Readonly<ReplayCounts>, Pick<RangeSummary, "total" | "remaining"> {
+  /** The time left, estimated from this run's average rate; undefined until that is known. */
+  readonly timeLeftMs: number | undefined;
 }
 
 /** Returns the fields of a spec that choose its records. They hold no secret, so plans and checkpoints show them. */

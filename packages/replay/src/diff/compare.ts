@@ -16,7 +16,7 @@ import { EarlyRecords } from "./early-records.ts";
 import { type Fingerprint, readFingerprints, type Side } from "./fingerprints.ts";
 import { classify, type DiffReport } from "./report.ts";
 
-export interface DiffOptions extends Pick<ReplayOptions, "compileFilter"> {
+export interface DiffOptions extends Pick<ReplayOptions, "compileFilter" | "signal"> {
   /** Whether timestamps must be equal too. Default false. */
   readonly timestamps?: boolean | undefined;
   /** The most examples listed for each kind of difference. Default 10. */
@@ -26,7 +26,6 @@ export interface DiffOptions extends Pick<ReplayOptions, "compileFilter"> {
    * 50,000.
    */
   readonly window?: number | undefined;
-  readonly signal?: AbortSignal | undefined;
 }
 
 const keyBuckets = 65_536;

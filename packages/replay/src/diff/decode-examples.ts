@@ -28,11 +28,16 @@ export async function decodeExamples(
   indexes: readonly number[],
   [sourceRange, targetRange]: readonly [TopicRange, TopicRange],
 ): Promise<void> {
+  const { admin, raw } = context.varve;
+  async function readDecoded(range: TopicRange, at: RecordLocation | undefined): Promise<DecodedRecord> {
+    const record = at && (await readRecord(context, range, at));
+    return record ? admin.schemas.decoder.decode(record, needs, raw.ports.clock.monotonicMs(), context.signal) : {};
+  }
   try {
     for (const index of indexes.slice(0, examplesMax)) {
       const example = differences[index]!;
-      const source = await readDecoded(context, sourceRange, example.source);
-      const target = await readDecoded(context, targetRange, example.target);
+      const source = await readDecoded(sourceRange, example.source);
+      const target = await readDecoded(targetRange, example.target);
       const decodedKey = jsonOf(source.key ?? target.key)?.slice(0, previewLength);
       const fields = example.kind === "changed" ? changedFields(source.value, target.value) : [];
       differences[index] = { ...example, ...(decodedKey && { decodedKey }), ...(fields.length > 0 && { fields }) };
@@ -41,16 +46,6 @@ export async function decodeExamples(
     if (!(error instanceof ClusterError) || context.signal.aborted) throw error;
     notes.push(`Some examples could not be decoded: ${error.message}.`);
   }
-}
-
-async function readDecoded(
-  context: Context,
-  range: TopicRange,
-  at: RecordLocation | undefined,
-): Promise<DecodedRecord> {
-  const { admin, raw } = context.varve;
-  const record = at && (await readRecord(context, range, at));
-  return record ? admin.schemas.decoder.decode(record, needs, raw.ports.clock.monotonicMs(), context.signal) : {};
 }
 
 function jsonOf(field: DecodedField | undefined): string | undefined {

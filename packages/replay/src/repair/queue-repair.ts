@@ -2,21 +2,12 @@
 
 import type { QueuePartition } from "@varve/client";
 import { OffsetSet } from "@varve/client/tooling";
-import {
-  ClusterError,
-  changedJobsMax,
-  epochMargin,
-  errorOf,
-  failureOf,
-  featureLevels,
-  type Growth,
-  ignoring,
-  type Offset,
-} from "@varve/model";
+import { ClusterError, changedJobsMax, errorOf, featureLevels, hasCode, ignoring, type Offset } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { Context } from "../context.ts";
+import { eraOf } from "../era.ts";
 import { ReplayError } from "../error.ts";
-import type { TopicRange } from "../range.ts";
+import { logBounds, type TopicRange } from "../range.ts";
 import { rejectOvertaking } from "./delayed-jobs.ts";
 import type { RepairCounts, RepairScan } from "./scan.ts";
 
@@ -61,7 +52,7 @@ export class QueueRepair {
     for (const place of (await this.#partitions()).slice(0, 1))
       await varve.raw.jobs.change(place, request, signal).catch((cause: unknown) => {
         // A leader of 0.5.0 does not know the action.
-        if (!["INVALID_REQUEST", "UNSUPPORTED_VERSION"].includes(failureOf(cause).code)) throw cause;
+        if (!hasCode(cause, "INVALID_REQUEST", "UNSUPPORTED_VERSION")) throw cause;
         const message = `a repair needs feature level ${featureLevels.repairs}; finish the upgrade`;
         throw new ClusterError("UNSUPPORTED_VERSION", message, { cause });
       });
@@ -76,7 +67,7 @@ export class QueueRepair {
   async mark(): Promise<string> {
     const { varve, signal } = this.#context;
     const { partitions } = await varve.admin.describeTopic(this.#topic, { signal });
-    return `${sumOf(await this.#partitions(), "purged")} ${Math.floor(partitions[0]!.leaderEpoch / epochMargin)}`;
+    return `${sumOf(await this.#partitions(), "purged")} ${eraOf(partitions[0]!.leaderEpoch)}`;
   }
 
   /** Drops the reopened jobs of the keys that are not begun. @returns their number. */
@@ -117,7 +108,8 @@ export class QueueRepair {
     const done = new Set<number>();
     for (let era = 0; ;) {
       // This finds the later records that the queue has finished since the last round.
-      const points = (await this.#advance(scan, range))[era]?.points;
+      await this.#advance(scan, range);
+      const points = this.isOrdered ? scan.growths[era]?.points : undefined;
       const places = (await this.#partitions()).filter(({ partition }) => !done.has(partition));
       if (places.length === 0) {
         if (points === undefined) return;
@@ -150,8 +142,8 @@ export class QueueRepair {
     }
   }
 
-  /** Scans the range, and for an ordered queue the rest of the topic. @returns the growths that concern the order. */
-  async #advance(scan: RepairScan, range: TopicRange): Promise<readonly Growth[]> {
+  /** Scans the range, and for an ordered queue the rest of the topic. */
+  async #advance(scan: RepairScan, range: TopicRange): Promise<void> {
     for (const place of scan.skipped.size === 0 ? await this.#partitions() : []) {
       const offsets = new OffsetSet();
       for await (const { skipped } of this.#pages(place, 0, Number.POSITIVE_INFINITY, true)) {
@@ -161,7 +153,7 @@ export class QueueRepair {
       scan.skipped.set(place.partition, offsets);
     }
     if (this.isOrdered) return scan.advance(new Map((await this.#ends()).entries()));
-    return scan.advance(new Map(range.partitions.map((one) => [one.partition, one.until]))).then(() => []);
+    return scan.advance(new Map(range.partitions.map((one) => [one.partition, one.until])));
   }
 
   async *#pages(place: QueuePartition, start: number, end: number, skipped = false) {
@@ -174,10 +166,8 @@ export class QueueRepair {
     }
   }
 
-  async #ends(): Promise<number[]> {
-    const { varve, signal } = this.#context;
-    const ends = await varve.admin.listOffsets(this.#topic, "latest", { isolation: "read-committed", signal });
-    return ends.map(({ offset }) => offset!);
+  #ends(): Promise<number[]> {
+    return logBounds(this.#context, this.#topic, "latest", undefined, "read-committed");
   }
 
   /** The topic's partitions that the queue has begun to read. Waits a minute for those that have no leader. */

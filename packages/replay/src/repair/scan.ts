@@ -42,6 +42,8 @@ export class RepairScan {
   readonly keys: Set<number> = new Set();
   /** By partition, the records that a queue has ended without running them. The scan passes over these. */
   readonly skipped: Map<number, OffsetSet> = new Map();
+  /** The topic's growths, as of the last `advance`. */
+  growths: readonly Growth[] = [];
   readonly #context: ScanContext;
   readonly #range: TopicRange;
   readonly #isSelected: IsSelected;
@@ -63,13 +65,13 @@ export class RepairScan {
     return this.#found.get(partition) ?? new Found(0);
   }
 
-  /** Reads each of these partitions on to its end offset. @returns the topic's growths. */
-  async advance(ends: ReadonlyMap<number, number>): Promise<readonly Growth[]> {
+  /** Reads each of these partitions on to its end offset. */
+  async advance(ends: ReadonlyMap<number, number>): Promise<void> {
     const { varve, signal } = this.#context;
     const range = this.#range;
-    const { growths = [] } = await varve.admin.describeTopic(range.topic, { signal });
+    this.growths = (await varve.admin.describeTopic(range.topic, { signal })).growths ?? [];
     const partitions = [...ends].flatMap(([partition, end]) => {
-      const from = this.#found.get(partition)?.next ?? firstNeeded(range, growths, partition);
+      const from = this.#found.get(partition)?.next ?? firstNeeded(range, this.growths, partition);
       if (from === undefined) return [];
       if (!this.#found.has(partition)) this.#found.set(partition, new Found(from));
       return { partition, from, until: Math.max(from, end) };
@@ -92,7 +94,6 @@ export class RepairScan {
       found.next = nextOffset;
       this.#checkSize();
     }
-    return growths;
   }
 
   #checkSize(): void {

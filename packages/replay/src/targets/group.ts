@@ -1,7 +1,7 @@
 // A running consumer group or queue as target. It gets no copies: a `Repair` has it read the source's records again.
 
-import { ClusterError } from "@varve/client";
 import { sinkOffsetMetadata } from "@varve/client/tooling";
+import { hasCode } from "@varve/model";
 import type { Context } from "../context.ts";
 import { ReplayError } from "../error.ts";
 import { QueueRepair } from "../repair/queue-repair.ts";
@@ -31,7 +31,7 @@ export function groupTarget(context: Context, { group, newKeys }: GroupTarget, s
         return { guarantee: "at least once", notes: queueNotes };
       }
       const { members } = await varve.admin.groups.describe(group, { signal }).catch((cause: unknown) => {
-        if (!(cause instanceof ClusterError && cause.code === "GROUP_ID_NOT_FOUND")) throw cause;
+        if (!hasCode(cause, "GROUP_ID_NOT_FOUND")) throw cause;
         throw new ReplayError("not-found", `there is no group ${group}, and no such queue reads ${topic}`, { cause });
       });
       const offsets = await varve.admin.groups.offsets(group, { topics: [topic], signal });

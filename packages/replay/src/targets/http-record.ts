@@ -2,6 +2,7 @@
 
 import type { ConsumerRecord, TopicId } from "@varve/client";
 import { successorEpochMin } from "@varve/client/tooling";
+import { tryParseJson } from "@varve/model";
 import { redrivenFrom } from "@varve/record";
 import type { Context } from "../context.ts";
 import { logBounds } from "../range.ts";
@@ -14,7 +15,7 @@ import { readRecord } from "../reader.ts";
 export async function recordHeaders(context: Context, record: ConsumerRecord, sourceId: TopicId): Promise<Headers> {
   const { topic, partition, offset, timestamp, key, value } = record;
   const headers = new Headers({
-    "content-type": isJson(record) ? "application/json" : "application/octet-stream",
+    "content-type": tryParseJson(record.text()) === undefined ? "application/octet-stream" : "application/json",
     "idempotency-key": await idempotencyKey(context, record, sourceId),
     "varve-topic": topic,
     "varve-partition": String(partition),
@@ -53,13 +54,4 @@ function percentEncode(bytes: Iterable<number>): string {
     const character = String.fromCharCode(byte);
     return /[\w.~-]/.test(character) ? character : `%${byte.toString(16).toUpperCase().padStart(2, "0")}`;
   }).join("");
-}
-
-function isJson(record: ConsumerRecord): boolean {
-  try {
-    record.json();
-    return true;
-  } catch {
-    return false;
-  }
 }

@@ -7,6 +7,7 @@ import { EncodedRecords } from "../encoded-records.ts";
 import { ReplayError } from "../error.ts";
 import { offsetCount, type TopicRange, withoutExpired } from "../range.ts";
 import { readRange } from "../reader.ts";
+import { restartAdvice } from "../source-loss.ts";
 import { isReduced } from "./batch-origins.ts";
 import type { Step } from "./target.ts";
 import { isCompacted, readConfigIfAllowed } from "./topic.ts";
@@ -61,7 +62,9 @@ export async function rebuildStep(
     if (isShort && (isSourceCompacted || from < starts.get(partition)!)) continue;
     const producer = { id: state.producerId, epoch: state.producerEpoch, baseSequence: baseSequenceOf(chunks[at]!, 0) };
     if (!isShort) chunks[at] = builder.finish({ producer });
-    if (isShort || crcOf(chunks[at]!, 0) !== crc) throw changedSourceError(range.topic, { partition, from, until });
+    if (!isShort && crcOf(chunks[at]!, 0) === crc) continue;
+    const problem = `offsets ${from} to ${until - 1} of ${range.topic}-${partition} no longer hold the records that this replay read, as after an unclean leader election`;
+    throw new ReplayError("stale", `${problem}, and the target may hold those. ${restartAdvice}`);
   }
   const isComplete = !chunks.some((chunk, at) => isReduced(chunk, origins[at]));
   return isComplete ? { state, chunks } : { state: step.state, chunks, needsSource: true };
@@ -86,13 +89,4 @@ async function readInto(
     }
     next.set(partition, nextOffset);
   }
-}
-
-function changedSourceError(topic: string, { partition, from, until }: TopicRange["partitions"][number]): ReplayError {
-  return new ReplayError(
-    "stale",
-    `offsets ${from} to ${until - 1} of ${topic}-${partition} no longer hold the records that this replay read, ` +
-      "as after an unclean leader election, and the target may hold those. Restart the replay to send all that " +
-      "the range holds now; the target keeps what it has received, unless you delete it first",
-  );
 }
