@@ -50,6 +50,7 @@ const target = {
   examples: [{ topic: "orders-copy" }],
 };
 
+const required = { topic: topicName, to: target };
 const requestOptions = {
   ...rangeOptions,
   rate: positive("At most this many records per second."),
@@ -57,12 +58,12 @@ const requestOptions = {
 };
 
 export type ReplayRequest = Static<typeof replayRequestSchema>;
-export const replayRequestSchema = object({ topic: topicName, to: target }, requestOptions);
+export const replayRequestSchema = object(required, requestOptions);
 
-export const replayPlanRequestSchema = object(
-  { topic: topicName, to: target },
-  { ...requestOptions, countMatches: boolean("Reads the whole range, to count the records that match.") },
-);
+export const replayPlanRequestSchema = object(required, {
+  ...requestOptions,
+  countMatches: boolean("Reads the whole range, to count the records that match."),
+});
 
 export type ReplayPlan = Static<typeof replayPlanSchema>;
 export const replayPlanSchema = object(
@@ -88,7 +89,7 @@ export const replayPlanSchema = object(
 );
 
 const plan = { ...replayPlanSchema, description: "A plan for this request. The run has exactly its range, or fails." };
-export const replayStartSchema = object({ topic: topicName, to: target }, { ...requestOptions, plan });
+export const replayStartSchema = object(required, { ...requestOptions, plan });
 
 export type ReplayRun = Static<typeof replayRunSchema>;
 export const replayRunSchema = object(

@@ -1,6 +1,6 @@
 // Maps the replay library's errors to exit codes and advice in terms of flags.
 
-import { ClusterError } from "@varve/model";
+import { ClusterError, hasCode } from "@varve/model";
 import { ReplayError, type ReplayErrorKind } from "@varve/replay";
 import { DiskError } from "@varve/runtime";
 import type { FlagValues } from "../../definition/flags.ts";
@@ -32,7 +32,7 @@ export function rethrow(error: unknown): never {
     const [exit, help] = outcomes[error.cause.kind];
     throw new CommandError(exit, error.message, { cause: error, help });
   }
-  if (error instanceof ClusterError && error.code === "CORRUPT_MESSAGE") {
+  if (hasCode(error, "CORRUPT_MESSAGE")) {
     const help =
       "`varve cluster health` says what to repair before you repeat the command. " +
       "To leave those records out, select the ranges around them with --partition, --from and --until.";
@@ -59,10 +59,7 @@ export function rethrowOfRun(error: unknown, flags: FlagValues<PlanFlags>): neve
 /** Rethrows the error that has interrupted a replay, unless running the same command again can resume after it. */
 export function throwUnlessResumable(error: unknown): void {
   if (error instanceof ReplayError && (error.kind === "stale" || error.kind === "expired")) throw error;
-  if (
-    error instanceof ClusterError &&
-    (error.code === "UNKNOWN_TOPIC_ID" || error.code === "UNKNOWN_TOPIC_OR_PARTITION")
-  ) {
+  if (hasCode(error, "UNKNOWN_TOPIC_ID", "UNKNOWN_TOPIC_OR_PARTITION")) {
     const help = "A replay cannot resume once its source or target has been deleted; --restart starts it over.";
     throw new CommandError(exitOf(error.code), error.message, { cause: error, help });
   }

@@ -5,7 +5,6 @@ import type { Invocation } from "../../definition/command.ts";
 import type { formatFlags } from "../../definition/flag-tables.ts";
 import { exitCodes } from "../../failures/exit-codes.ts";
 import { counted, grouped, printable, sized, table } from "../../terminal/table.ts";
-import type { PlanFlags } from "./flags.ts";
 
 export function planSummary(plan: ReplayPlan): string {
   const { source, target, selection, total, remaining, matches, repeats, status, guarantee, checkpoint, notes } = plan;
@@ -44,12 +43,6 @@ function boundText(bound: Bound, timeMs: number | undefined): string {
   if ("group" in bound) return `group:${bound.group}`;
   if ("offsets" in bound) return Array.from(Object.entries(bound.offsets), (pair) => pair.join(":")).join();
   return "offset" in bound ? `@${bound.offset}` : JSON.stringify(bound);
-}
-
-export function printPlan({ flags, output }: Invocation<PlanFlags>, plan: ReplayPlan): void {
-  const rows = plan.partitions.map(({ partition, from, until, next }) => [partition, from, until, until - next]);
-  if (flags.format === "json") output.json(plan);
-  else output.print(`${planSummary(plan)}\n\n${table(["PARTITION", "FROM", "UNTIL", "LEFT"], rows)}`);
 }
 
 /** Formats a replay's progress, as in `42%, 1,000 records, 3.00 MB, 0:01:05 left`. */

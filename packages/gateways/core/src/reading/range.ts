@@ -59,7 +59,6 @@ export async function locateRange(varve: Varve, query: RangeQuery, signal: Abort
       `the cursor is for another topic, or ${topic} was deleted and created again`,
     );
   }
-  const explicit = given?.offsets;
   const chosen = given === undefined ? query.partitions : given.isWholeTopic ? undefined : [...given.offsets.keys()];
   const selected = partitionsOfRange(chosen, { from: start, until });
   if ("problem" in selected) throw new ClusterError("INVALID_REQUEST", selected.problem);
@@ -93,9 +92,9 @@ export async function locateRange(varve: Varve, query: RangeQuery, signal: Abort
   const froms = spans?.map(({ from }, at) => clamp(from, at));
   const untils = spans?.map(({ until }, at) => clamp(until, at)) ?? (await resolve(until));
   const wanted =
-    explicit === undefined
+    given === undefined
       ? (froms ?? (await resolve(start as RangeBound)))
-      : partitions.map((partition) => divergences?.get(partition) ?? explicit.get(partition) ?? 0);
+      : partitions.map((partition) => divergences?.get(partition) ?? given.offsets.get(partition) ?? 0);
   for (const [at, partition] of partitions.entries()) {
     // A cursor that is ahead of a lagging mirror has passed records whose epoch this log may not have yet.
     if (epochs !== undefined && wanted[at]! > ends[at]!)

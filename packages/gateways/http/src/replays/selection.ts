@@ -27,6 +27,7 @@ export function toSelection(caller: Caller, body: ReplayRange, nowMs: number): S
   return { topic, ...bounds, handledBy, partitions, where, skipExpired };
 }
 
+const badRequest = [400, "INVALID_REQUEST", "Correct the request. Nothing was changed."] as const;
 const problems: { readonly [Kind in ReplayErrorKind]?: readonly [status: number, code: ErrorCode, advice: string] } = {
   "not-found": [404, "GROUP_ID_NOT_FOUND", "GET /v1/groups lists the groups with their topics."],
   expired: [409, "OFFSET_OUT_OF_RANGE", "Set skipExpired to continue with the records that are left."],
@@ -38,10 +39,6 @@ const problems: { readonly [Kind in ReplayErrorKind]?: readonly [status: number,
 
 export function rethrowAsProblem(error: unknown): never {
   if (!(error instanceof ReplayError)) throw error;
-  const [status, code, advice] = problems[error.kind] ?? [
-    400,
-    "INVALID_REQUEST",
-    "Correct the request. Nothing was changed.",
-  ];
+  const [status, code, advice] = problems[error.kind] ?? badRequest;
   throw new HttpError(status, code, error.message, { advice });
 }

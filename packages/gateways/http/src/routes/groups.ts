@@ -1,6 +1,6 @@
 // /v1/groups: list, describe and delete consumer groups, and read their lag.
 
-import type { AssignedTopic, GroupDescription } from "@varve/client";
+import type { AssignedTopic, GroupDescription, GroupEvent } from "@varve/client";
 import { rebalanceNotes } from "@varve/client/tooling";
 import { redriveProgressSuffix } from "@varve/model";
 import {
@@ -72,10 +72,7 @@ export function groupRoutes(app: App): void {
     async ({ caller, params }) => {
       const { groups } = (await caller.client()).admin;
       const group = await groups.describe(params.group, { signal: caller.signal });
-      return {
-        ...describe(group),
-        history: (await groups.history(params.group, { signal: caller.signal })).slice(-20),
-      };
+      return describe(group, await groups.history(params.group, { signal: caller.signal }));
     },
   );
 
@@ -128,7 +125,7 @@ export function groupRoutes(app: App): void {
   );
 }
 
-function describe(group: GroupDescription): Omit<Group, "history"> {
+function describe(group: GroupDescription, history: readonly GroupEvent[]): Group {
   const { groupId, state, groupEpoch, assignor, classicProtocolType, rebalances, pipeline, deadLetterTopic } = group;
   const named = (topics: readonly AssignedTopic[]) =>
     topics.map(({ topicName, partitions }) => ({ topic: topicName, partitions }));
@@ -152,6 +149,7 @@ function describe(group: GroupDescription): Omit<Group, "history"> {
     protocol,
     members,
     rebalances,
+    history: history.slice(-20),
     notes: rebalanceNotes(group),
     pipeline,
     deadLetterTopic,

@@ -23,6 +23,8 @@ import { rethrowAsProblem, toSelection } from "../replays/selection.ts";
 
 const tags = ["replay"];
 const params = object({ id: text("The replay's id.", { minLength: 1 }) });
+/** What the routes for one replay have in common. */
+const oneRun = { tags, params, response: responses({ 200: replayRunSchema }) };
 
 export function replayRoutes(app: App, context: AppContext): void {
   const { nodeId, ports } = context.gateway;
@@ -113,29 +115,13 @@ export function replayRoutes(app: App, context: AppContext): void {
 
   app.get(
     "/v1/replays/:id",
-    {
-      schema: {
-        operationId: "describeReplay",
-        summary: "Read a replay's progress",
-        tags,
-        params,
-        response: responses({ 200: replayRunSchema }),
-      },
-    },
+    { schema: { operationId: "describeReplay", summary: "Read a replay's progress", ...oneRun } },
     async ({ caller, params: { id } }) => describe(find(caller, id)),
   );
 
   app.post(
     "/v1/replays/:id/cancel",
-    {
-      schema: {
-        operationId: "cancelReplay",
-        summary: "Stop a replay; what it has written stays",
-        tags,
-        params,
-        response: responses({ 200: replayRunSchema }),
-      },
-    },
+    { schema: { operationId: "cancelReplay", summary: "Stop a replay; what it has written stays", ...oneRun } },
     async ({ caller, params: { id } }) => {
       const run = find(caller, id);
       const { topic, to } = run.request;

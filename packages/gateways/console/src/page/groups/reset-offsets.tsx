@@ -47,16 +47,11 @@ export function ResetOffsets({
   const seek = previewed?.fields === fields ? previewed.seek : undefined;
   const path = url`/groups/${id}/seek`;
   const to = withZone(fields.to.trim());
-  const [isHandled, isUndo, skipUnread] = [
-    fields.mode === "Handled since",
-    fields.mode === "Undo last seek",
-    fields.mode === "Skip ahead",
-  ];
-  const target = isUndo
-    ? { undo: true }
-    : isHandled
-      ? { "handled-at": to }
-      : { to: cliPosition(to), "skip-unread": skipUnread };
+  const isHandled = fields.mode === "Handled since";
+  const isUndo = fields.mode === "Undo last seek";
+  const skipUnread = fields.mode === "Skip ahead";
+  const position = { to: cliPosition(to), "skip-unread": skipUnread };
+  const target = isUndo ? { undo: true } : isHandled ? { "handled-at": to } : position;
   const submit = async () => {
     if (seek === undefined) {
       setPreviewed({
