@@ -95,8 +95,9 @@ const stories: Readonly<Record<string, (stage: Stage) => Promise<void>>> = {
     for (const id of stage.ids) stage.machines.set(id, { syncsHang: true });
     await sleep(5_000);
     for (let round = 0; round < 4; round++) {
-      const problems = healthProblems(await stage.varve.admin.describeHealth());
-      assert.match(problems[0]!.what, /disk/);
+      const health = await stage.varve.admin.describeHealth();
+      const problems = healthProblems(health);
+      assert.match(problems[0]!.what, /disk/, `round ${round}: ${JSON.stringify(health)}`);
       assert.deepEqual(
         problems.filter(({ what, next }) => what.endsWith(" down") || next.startsWith("start")),
         [],

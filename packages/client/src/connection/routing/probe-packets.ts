@@ -8,23 +8,24 @@ import type { ClientContext } from "../client-context.ts";
 const probeBytes = 10_000;
 const probeTimeoutMs = 2_000;
 
-/** Whether a large request to the broker times out while a small one does not, twice in a row. */
+/** Whether a large request to the broker times out while a small one gets a response, twice in a row. */
 export async function losesLargePackets(
   { brokers, ports }: ClientContext,
   address: string,
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
-  const timesOut = (bytes: number) =>
+  const errorCode = (bytes: number) =>
     withDeadline(ports.clock, probeTimeoutMs, `probing ${address}`, signal, (within) =>
       // No topic sorts after this name, and any caller may list the topics that it can see.
       brokers.callAlone(address, ({ admin }) => admin.listTopics("~".repeat(bytes), 1, within)),
     ).then(
-      () => false,
+      () => undefined,
       (error: unknown) => {
         signal?.throwIfAborted();
-        return failureOf(error).code === "REQUEST_TIMED_OUT";
+        return failureOf(error).code;
       },
     );
-  for (let attempt = 0; attempt < 2; attempt++) if (!(await timesOut(probeBytes)) || (await timesOut(1))) return false;
+  for (let attempt = 0; attempt < 2; attempt++)
+    if ((await errorCode(probeBytes)) !== "REQUEST_TIMED_OUT" || (await errorCode(1)) !== undefined) return false;
   return true;
 }
