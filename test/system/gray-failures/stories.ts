@@ -91,6 +91,8 @@ const stories: Readonly<Record<string, (stage: Stage) => Promise<void>>> = {
   },
 
   async "hung-disks"(stage) {
+    // A producer's first send needs the controller's disk, and would never reach the brokers.
+    await stage.varve.send("t", { value: "v" });
     stage.keepWriting(100);
     for (const id of stage.ids) stage.machines.set(id, { syncsHang: true });
     await sleep(5_000);
