@@ -125,6 +125,20 @@ describe("a verdict", () => {
     expect(verdictOn(changes).suspects).toMatchObject([{ brokerId: 2, cause, obstacle: "inconclusive" }]);
   });
 
+  test.for([
+    { peerLimit: 7, obstacle: "inconclusive" },
+    { peerLimit: 100, obstacle: undefined },
+    { peerLimit: undefined, obstacle: undefined },
+  ])("demotes a node at its CPU quota only if a peer has a larger one: %j", ({ peerLimit, obstacle }) => {
+    const { suspects } = verdictOn({
+      1: { ...waitsFor({ 2: 70 }), cpuPercent: 5, cpuLimitPercent: 7 },
+      2: { loopDelay: steady(65), cpuPercent: 7, cpuLimitPercent: 7 },
+      3: { cpuPercent: 5, cpuLimitPercent: peerLimit },
+    });
+    expect(suspects).toMatchObject([{ brokerId: 2, cause: "cpu" }]);
+    expect(suspects[0]!.obstacle).toBe(obstacle);
+  });
+
   test("keeps a node demoted at a wait that would not demote it", () => {
     const obstacleFor = (demotedFor: "disk" | undefined) =>
       verdictOn({ 1: waitsFor({ 2: 150 }, 60), 2: { commit: steady(45), demotedFor } }).suspects[0]!.obstacle;

@@ -5,6 +5,7 @@ import { isIPv6 } from "node:net";
 import { CorruptionError, enabledProtocols, type ServerConfig } from "@varve/model";
 import type { MessageNetwork, ObjectStore } from "@varve/runtime";
 import {
+  cgroupCores,
   LoopDelay,
   loadLevel,
   loopDelayWindowMs,
@@ -16,6 +17,7 @@ import {
   nodeMetrics,
   nodePorts,
   onUncaughtError,
+  readSystemFile,
   startBufferCollector,
   startMallocTrim,
   stopPretenuring,
@@ -135,7 +137,8 @@ export async function startNodeServer(
     processUsage() {
       const { userCPUTime, systemCPUTime, fsRead, fsWrite } = process.resourceUsage();
       // Linux counts blocks of 512 bytes. Other systems count operations, which understates the work.
-      return { cpuMs: (userCPUTime + systemCPUTime) / 1000, diskBytes: 512 * (fsRead + fsWrite) };
+      const diskBytes = 512 * (fsRead + fsWrite);
+      return { cpuMs: (userCPUTime + systemCPUTime) / 1000, diskBytes, coresMax: cgroupCores(readSystemFile) };
     },
     loopDelayMs,
     memoryCapacity,

@@ -51,6 +51,8 @@ export interface NodeObservations {
   readonly roundTrip?: RecentLatency | undefined;
   /** The recent use of the CPU, in percent of one core. */
   readonly cpuPercent: number;
+  /** The CPU quota of the node's cgroups, in percent of one core. Absent if it has none. */
+  readonly cpuLimitPercent?: number | undefined;
   /** The recent reads and writes of the disk. */
   readonly diskBytesPerSecond: number;
   readonly failingLinks: readonly FailingLink[];

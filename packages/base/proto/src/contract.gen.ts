@@ -4552,8 +4552,13 @@ export interface NodeObservationsInput {
    * Of the broker's link probes, as far as two other nodes share it.
    */
   roundTrip?: RecentLatencyInput | null | undefined;
+  /**
+   * The CPU quota of the node's cgroups. Absent if it has none.
+   */
+  cpuLimitPercent?: number | undefined;
   _stall?: "stall" | undefined;
   _clockErrorMs?: "clockErrorMs" | undefined;
+  _cpuLimitPercent?: "cpuLimitPercent" | undefined;
 }
 
 /**
@@ -4594,8 +4599,13 @@ export interface NodeObservations {
    * Of the broker's link probes, as far as two other nodes share it.
    */
   roundTrip: RecentLatency | null;
+  /**
+   * The CPU quota of the node's cgroups. Absent if it has none.
+   */
+  cpuLimitPercent?: number | undefined;
   _stall?: "stall" | undefined;
   _clockErrorMs?: "clockErrorMs" | undefined;
+  _cpuLimitPercent?: "cpuLimitPercent" | undefined;
 }
 
 export const NodePhase = {

@@ -18640,6 +18640,7 @@ NodeObservations.prototype.clockErrorMs = null;
 NodeObservations.prototype.loopDelay = null;
 NodeObservations.prototype.commitWaits = $util.emptyArray;
 NodeObservations.prototype.roundTrip = null;
+NodeObservations.prototype.cpuLimitPercent = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(NodeObservations.prototype, "_stall", {
@@ -18649,6 +18650,11 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(NodeObservations.prototype, "_clockErrorMs", {
 get: $util.oneOfGetter($oneOfFields = ["clockErrorMs"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(NodeObservations.prototype, "_cpuLimitPercent", {
+get: $util.oneOfGetter($oneOfFields = ["cpuLimitPercent"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 NodeObservations.encode = function encode(m, w, q) {
@@ -18682,6 +18688,8 @@ $root.varve.v1.ReplicaWait.encode(m.commitWaits[i], w.uint32(90).fork(), q + 1).
 }
 if (m.roundTrip != null && Object.hasOwnProperty.call(m, "roundTrip"))
 $root.varve.v1.RecentLatency.encode(m.roundTrip, w.uint32(98).fork(), q + 1).ldelim();
+if (m.cpuLimitPercent != null && Object.hasOwnProperty.call(m, "cpuLimitPercent"))
+w.uint32(104).uint32(m.cpuLimitPercent);
 return w;
 };
 NodeObservations.decode = function decode(r, l, e, n) {
@@ -18749,6 +18757,10 @@ break;
 }
 case 12: {
 m.roundTrip = $root.varve.v1.RecentLatency.decode(r, r.uint32(), undefined, n + 1);
+break;
+}
+case 13: {
+m.cpuLimitPercent = r.uint32();
 break;
 }
 default:
@@ -18845,6 +18857,11 @@ d.commitWaits[j] = $root.varve.v1.ReplicaWait.toObject(m.commitWaits[j], o, q + 
 }
 if (m.roundTrip != null && Object.hasOwnProperty.call(m, "roundTrip")) {
 d.roundTrip = $root.varve.v1.RecentLatency.toObject(m.roundTrip, o, q + 1);
+}
+if (m.cpuLimitPercent != null && Object.hasOwnProperty.call(m, "cpuLimitPercent")) {
+d.cpuLimitPercent = m.cpuLimitPercent;
+if (o.oneofs)
+d._cpuLimitPercent = "cpuLimitPercent";
 }
 return d;
 };

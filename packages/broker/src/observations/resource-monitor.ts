@@ -24,6 +24,8 @@ export interface ProcessUsage {
   readonly cpuMs: number;
   /** Bytes read from and written to the device. Reads from the page cache do not count. */
   readonly diskBytes: number;
+  /** The CPU quota of the process's cgroups, in cores. Infinity or absent if it has none. */
+  readonly coresMax?: number;
 }
 
 export interface ResourceMonitorOptions {
@@ -41,7 +43,7 @@ interface Totals extends ProcessUsage {
 
 type ResourceObservations = Pick<
   NodeObservations,
-  "commitWaits" | "commit" | "loopDelay" | "cpuPercent" | "diskBytesPerSecond"
+  "commitWaits" | "commit" | "loopDelay" | "cpuPercent" | "cpuLimitPercent" | "diskBytesPerSecond"
 >;
 
 export class ResourceMonitor {
@@ -66,11 +68,13 @@ export class ResourceMonitor {
       const summary = window.summary(this.#options.clock.monotonicMs());
       return summary && { sustainedMs: summary.sustainedMs, peakMs: summary.peakMs };
     };
+    const { coresMax = Number.POSITIVE_INFINITY } = this.#totals.at(-1) ?? {};
     return {
       commitWaits: this.#options.commitWaits.waits,
       commit: latencyOf(this.#commit),
       loopDelay: latencyOf(this.#loopDelay),
       cpuPercent: Math.round(this.#perSecond(({ cpuMs }) => cpuMs) / 10),
+      cpuLimitPercent: Number.isFinite(coresMax) ? Math.round(100 * coresMax) : undefined,
       diskBytesPerSecond: Math.round(diskBytes),
     };
   }

@@ -19,15 +19,15 @@ const resources = {
     latency: ({ loopDelay }: NodeObservations) => loopDelay,
     work: ({ cpuPercent }: NodeObservations) => cpuPercent,
     workMargin: 3,
-    /** In a saturated cluster, all waiting can occur at one of several equally busy nodes. */
-    busyWork: 50,
+    /** Half of the core or the quota that a peer has. That peer would be no faster with the work. */
+    busyWork: ({ cpuLimitPercent = 100 }: NodeObservations) => Math.min(100, cpuLimitPercent) / 2,
     describe: (own: string) => `its event loop runs ${own} late`,
   },
   disk: {
     latency: ({ commit }: NodeObservations) => commit,
     work: ({ diskBytesPerSecond }: NodeObservations) => diskBytesPerSecond,
     workMargin: 4 * 2 ** 20,
-    busyWork: 64 * 2 ** 20,
+    busyWork: () => 64 * 2 ** 20,
     describe: (own: string) => `its fsyncs take ${own}`,
   },
 };
@@ -177,7 +177,8 @@ function delayOf(
 function isBusy(resource: Resource, own: NodeObservations, peers: readonly NodeObservations[]): boolean {
   const { work, workMargin, busyWork } = resources[resource];
   const median = peers.map(work).sort((one, other) => one - other)[peers.length >> 1]!;
-  return work(own) > Math.min(busyWork, workFactor * median + workMargin);
+  // In a saturated cluster, all waiting can occur at one of several equally busy nodes.
+  return work(own) > Math.min(Math.max(...peers.map(busyWork)), workFactor * median + workMargin);
 }
 
 function typical({ sustainedMs, peakMs }: RecentLatency): string {

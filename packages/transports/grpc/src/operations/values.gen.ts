@@ -10025,6 +10025,7 @@ export type NodeObservations = {
   readonly loopDelay: RecentLatency | undefined;
   readonly commitWaits: readonly ReplicaWait[];
   readonly roundTrip: RecentLatency | undefined;
+  readonly cpuLimitPercent: number | undefined;
 };
 export type NodeObservationsInput = {
   readonly commit?: RecentLatencyInput | undefined;
@@ -10037,6 +10038,7 @@ export type NodeObservationsInput = {
   readonly loopDelay?: RecentLatencyInput | undefined;
   readonly commitWaits?: readonly ReplicaWaitInput[] | undefined;
   readonly roundTrip?: RecentLatencyInput | undefined;
+  readonly cpuLimitPercent?: number | undefined;
 };
 export function toNodeObservations(message: contract.NodeObservations, bounds: Bounds): NodeObservations {
 return {
@@ -10050,6 +10052,7 @@ return {
   loopDelay: message.loopDelay != null ? toRecentLatency(message.loopDelay, bounds) : undefined,
   commitWaits: withinBound(message.commitWaits, "commit_waits", bounds.commitWaits).map((item) => toReplicaWait(item, bounds)),
   roundTrip: message.roundTrip != null ? toRecentLatency(message.roundTrip, bounds) : undefined,
+  cpuLimitPercent: message.cpuLimitPercent != null ? message.cpuLimitPercent : undefined,
 };
 }
 export function fromNodeObservations(value: NodeObservationsInput): contract.NodeObservationsInput {
@@ -10064,6 +10067,7 @@ return {
   loopDelay: value.loopDelay === undefined ? undefined : fromRecentLatency(value.loopDelay),
   commitWaits: value.commitWaits === undefined ? undefined : value.commitWaits.map((item) => fromReplicaWait(item)),
   roundTrip: value.roundTrip === undefined ? undefined : fromRecentLatency(value.roundTrip),
+  cpuLimitPercent: value.cpuLimitPercent,
 };
 }
 
