@@ -91,7 +91,7 @@ export function createQueues(
         countLoad,
         logBounds: (ids) => boundsAtLeaders(broker, ids, signal),
       });
-      // One at a time, since each takes as much of the event loop as all other work does.
+      // One at a time, since each adds a step to every turn of the event loop.
       if (shard.ledger.deferredCount > 0) void resultLoads.run("", () => shard.loadDeferred(log));
       return shard;
     },

@@ -56,8 +56,9 @@ const plans: Record<string, readonly Step[]> = {
   ],
 };
 
-/** One user's limit on declarations would come before the budget of a larger heap. */
-const bindingsHeapMebibytes = 128;
+/** The limits on one user's declarations and on a shard's transactional ids come before the budget of a larger heap. */
+const limitedKinds: readonly Kind[] = [topicBindings, transactionalIds];
+const limitedHeapMebibytes = 128;
 
 interface Filled {
   readonly kind: Kind;
@@ -68,9 +69,9 @@ interface Filled {
 test.for(Object.keys(plans))("nodes that are full of %s survive a kill", { timeout: testMsMax }, async (title) => {
   const steps = plans[title]!;
   const protocols = steps.flatMap(([kind]) => kind.protocols ?? []);
-  const hasBindings = steps.some(([kind]) => kind === topicBindings);
+  const isLimited = limitedKinds.includes(steps.at(-1)![0]);
   await using cluster = await startSmallCluster({
-    heapMebibytes: hasBindings ? bindingsHeapMebibytes : heapMebibytes,
+    heapMebibytes: isLimited ? limitedHeapMebibytes : heapMebibytes,
     protocols,
   });
   const filled: Filled[] = [];

@@ -35,10 +35,11 @@ export async function reopenJobs(
     next = neededFrom(read.nextOffset);
   }
   queue.advance();
-  for (const { offset } of found) jobs.edits.rejectLateAccept(offset);
+  const unfinished = found.filter(({ offset }) => jobs.edits.isOpen(offset));
   found = found.filter(({ offset }) => offset >= queue.place.partition.history.logStart && !jobs.edits.isOpen(offset));
   if (found.some(({ offset }) => offset < jobs.skipped.knownFrom))
     throw new ClusterError("INVALID_RECORD_STATE", "the queue has forgotten which of these jobs have run; plan again");
+  for (const { offset } of unfinished) jobs.edits.rejectLateAccept(offset);
   const reopened = new Set<number>();
   for (const job of found) {
     if (jobs.skipped.has(job.offset)) continue;

@@ -139,14 +139,17 @@ export class MovedKeys {
     if (key === null) return [];
     const places = formerPlaces(topic, partition, offset, key).filter(({ end }) => end > 0);
     const isLate = run.rules.some(({ key }) => key === queueHeaders.deliverAt) || this.#queue.jobs.mayHaveWaited(job);
-    const later = isLate && deliveryCount === 0 ? laterPartitions(topic, partition, offset, key) : [];
+    // In these partitions, only the key's started jobs are awaited.
+    const ifStarted = isLate && deliveryCount === 0 ? laterPartitions(topic, partition, offset, key) : [];
     // A reopened job holds its key while it is parked, so a wait for a job that has yet to start could deadlock.
-    if (isReopened(job)) later.push(...places.splice(0).map((place) => place.partition));
-    if (later.length > 0 && !this.#askedFor.has(offset)) {
+    if (isReopened(job)) ifStarted.push(...places.splice(0).map((place) => place.partition));
+    if (ifStarted.length > 0 && !this.#askedFor.has(offset)) {
       this.#askedFor.add(offset);
       this.forget([keyHash]);
     }
-    return [...places, ...later.map((partition) => ({ partition, end: offsetZero }))].map((at) => this.#formerAt(at));
+    return [...places, ...ifStarted.map((partition) => ({ partition, end: offsetZero }))].map((at) =>
+      this.#formerAt(at),
+    );
   }
 
   #formerAt(place: FormerPlace): FormerPartition {

@@ -82,7 +82,8 @@ async function describeAt(search: Search, position: JobPosition): Promise<JobDes
   const { context, shard, groupId, jobId } = search;
   const read = async () => {
     const job = await shard.ledger.read(groupId, (view) => view.at(position, jobId));
-    if (job === loadingJob) throw outcomesLoading(groupId);
+    // The router would retry the load's own code until the client has timed out, and never learns the cause.
+    if (job === loadingJob) throw unavailable(outcomesLoading(groupId));
     return job;
   };
   const isOpen = ({ state }: JobDescription) => state === "unfinished" || state === "unknown";

@@ -8,17 +8,16 @@ import type { CoordinatorLog, LoggedRecord } from "./state-machine.ts";
 export type CoordinatorPorts = Pick<Ports, "clock" | "compression">;
 
 const recordsPerClockCheck = 128;
-/** The longest step on a busy event loop. */
-const stepMsMax = 50;
 
 /**
- * Calls `replay` for each record of a coordinator's log, in steps. Each step lasts as long as the other work that ran
- * before it. Clients retry until a load ends, so with steps of a fixed length their calls would starve it.
+ * Calls `replay` for each record of a coordinator's log, in steps.
+ * @param stepMsMax up to this, each step lasts as long as the other work that ran before it.
  * @throws {ClusterError} if the log cannot be read.
  */
 export async function replayLog(
   { clock, compression }: CoordinatorPorts,
   log: CoordinatorLog,
+  stepMsMax: number,
   replay: (record: LoggedRecord) => void,
 ): Promise<void> {
   const reader = new RecordReader(compression);

@@ -21,6 +21,8 @@ export const uncommittedBytesMax = 16_777_216;
  * follower to leave the ISR.
  */
 export const commitTimeoutMs = 30_000;
+/** The longest step of a load. Clients retry until a load ends, so with short steps their calls would starve it. */
+const loadStepMsMax = 50;
 
 interface PendingBatch {
   readonly outcome: PromiseWithResolvers<void>;
@@ -67,7 +69,7 @@ export class ReplicatedState<State, Record> {
     machine: StateMachine<State, Record>,
   ): Promise<ReplicatedState<State, Record>> {
     const state = machine.initial();
-    await replayLog(ports, log, (record) => {
+    await replayLog(ports, log, loadStepMsMax, (record) => {
       if (!machine.defers?.(state, record)) machine.replay(state, machine.decode(record));
     });
     return new ReplicatedState(ports, log, machine, state);

@@ -20,7 +20,7 @@ export interface StateMachine<State, Record> {
   initial(): State;
   /** Applies a record in place. Must reach the same state after compaction drops superseded records. */
   replay(state: State, record: Record): void;
-  /** Whether a load passes over this record, because the state's owner replays it later. */
+  /** Whether a load skips this record, because the state's owner replays it later. */
   defers?(state: State, record: LoggedRecord): boolean;
   /** Turns the records of a decision into those that are applied and stored, if they differ. */
   translate?(state: State, records: readonly Record[]): readonly Record[];

@@ -28,7 +28,7 @@ import {
   type TopicId,
   temporaryQueueOwner,
 } from "@varve/model";
-import type { MemoryGate, Timer } from "@varve/runtime";
+import { type MemoryGate, stepBudgetMs, type Timer } from "@varve/runtime";
 import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState, replayLog } from "../../shard/index.ts";
 import { deferOutcome, replayOutcome } from "../ledger/deferred-outcomes.ts";
 import { JobLedger } from "../ledger/job-ledger.ts";
@@ -150,10 +150,10 @@ export class QueueShard {
     }
   }
 
-  /** Loads the results and errors that `load` has passed over, while the shard serves. Closes the shard if that fails. */
+  /** Loads the results and errors that `load` has deferred, while the shard serves. Closes the shard if that fails. */
   async loadDeferred(log: CoordinatorLog): Promise<void> {
     try {
-      await replayLog(this.#options, log, (record) => {
+      await replayLog(this.#options, log, stepBudgetMs, (record) => {
         this.signal.throwIfAborted();
         if (replayOutcome(this.#replicated.state, record)) this.parts.results.replayedInLoad();
       });

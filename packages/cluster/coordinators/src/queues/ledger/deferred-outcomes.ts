@@ -1,6 +1,6 @@
 // Lets a queue coordinator serve before it has loaded its older results and errors (*outcomes*).
 //
-// They can be most of its log, and no running job needs them. So the load passes over them, and a second pass
+// They can be most of its log, and no running job needs them. So the load defers them, and a second pass
 // replays them in the background. Until that ends, an old outcome can be neither read nor deleted, and its slot is
 // not used again.
 
@@ -12,7 +12,7 @@ import { type Entry, ledgerBlockOf, readEntries } from "./entries.ts";
 import type { LedgerPartition, LedgerState } from "./ledger-state.ts";
 import { ledgerLimits } from "./limits.ts";
 
-/** Passes over an outcome, unless it is at the log's end, where callers are most likely to wait for it. */
+/** Defers an outcome, unless it is at the log's end, where callers are most likely to wait for it. */
 export function deferOutcome(
   { ledger, slots }: ShardState,
   { key, value, timestamp, bytesLeft }: LoggedRecord,
@@ -24,7 +24,7 @@ export function deferOutcome(
   return true;
 }
 
-/** Replays a record in the second pass. @returns whether the load had passed over it. */
+/** Replays a record in the second pass. @returns whether the load had deferred it. */
 export function replayOutcome({ ledger, slots }: ShardState, record: LoggedRecord): boolean {
   if (!ledger.deferred.has(slotOf(record.key)) || !holdsOutcome(record.value)) return false;
   slots.replayDeferred(queueCodec.decode(record) as QueueRecord & { kind: "slot" });

@@ -50,7 +50,7 @@ export class JobLedger {
     return this.#replicated.state.ledger.deferred.size;
   }
 
-  /** Lets requests read and delete the results and errors that the load had passed over. Call once they are replayed. */
+  /** Lets requests read and delete the results and errors that the load had deferred. Call once they are replayed. */
   deferredLoaded(): void {
     this.#replicated.state.ledger.deferred.clear();
     this.#keeper.changed();

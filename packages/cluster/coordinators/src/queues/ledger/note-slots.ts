@@ -73,14 +73,14 @@ export class NoteSlots {
     this.#addNote(slot, value);
   }
 
-  /** Reserves a slot whose record the load passes over. */
+  /** Reserves a slot whose record the load defers. */
   defer(slot: number): void {
     if (!this.#ledger.deferred.has(slot)) this.#removeNote(slot);
     this.#used.add(slot);
     this.#ledger.deferred.add(slot);
   }
 
-  /** Replays a record that the load has passed over, unless its job has got a later note since. */
+  /** Replays a record that the load has deferred, unless its job has got a later note since. */
   replayDeferred({ key: { slot }, value }: SlotRecord): void {
     this.#removeNote(slot);
     if (!this.#ledger.partition(value!.key)?.outcome.has(value!.key.offset)) this.#addNote(slot, value!);
