@@ -56,8 +56,11 @@ test("a due job runs behind retries that exceed the heap, also after a kill", { 
   expect(await retry(() => varve.raw.jobs.take("mail", "mail", takeOptions))).toEqual([]);
 
   await retry(() => varve.queue("mail").purge());
-  await expect.poll(spilledBytes, patiently).toBe(0);
+  // The queue keeps a bit for each purged job, in pages that are about half full.
+  await expect.poll(spilledBytes, patiently).toBeLessThan(retryCount / 2);
   await retry(() => varve.send("mail", { key: "user-0", value: "new" }));
   expect(await failUntil(cluster, "new")).toBe(0);
+  await retry(() => varve.admin.queues.delete("mail"));
+  await expect.poll(spilledBytes, patiently).toBe(0);
   expect(cluster.crashes).toEqual([]);
 });
