@@ -187,7 +187,7 @@ export interface Acknowledgement extends OffsetRange {
   readonly deliveryCount: number | undefined;
   /**
    * The leader epoch of the batch that delivered the jobs. With it, the acknowledgement fails if the log has
-   * lost them and other records have their offsets.
+   * lost them and other records have their offsets, or if a repair has reopened them since.
    */
   readonly leaderEpoch?: number | undefined;
 }

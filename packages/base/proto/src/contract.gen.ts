@@ -10447,7 +10447,7 @@ export interface AcknowledgementInput {
   durationMs?: number | undefined;
   /**
    * The leader epoch of the batch that delivered the jobs. With it, the acknowledgement fails if the log has lost
-   * them and other records have their offsets.
+   * them and other records have their offsets, or if a repair has reopened them since.
    */
   leaderEpoch?: number | undefined;
   /**
@@ -10527,7 +10527,7 @@ export interface Acknowledgement {
   durationMs?: number | undefined;
   /**
    * The leader epoch of the batch that delivered the jobs. With it, the acknowledgement fails if the log has lost
-   * them and other records have their offsets.
+   * them and other records have their offsets, or if a repair has reopened them since.
    */
   leaderEpoch?: number | undefined;
   /**

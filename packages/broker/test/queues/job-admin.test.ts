@@ -154,3 +154,27 @@ test.for(["before", "after"])("a late accept does not end a job whose lock expir
     { controller },
   );
 });
+
+test("a resent accept ends no later delivery of a job that a repair has reopened", () => {
+  const controller = controllerWith();
+  controller.commit({ kind: "feature-level", level: 9 });
+  return withQueues(
+    async (rig) => {
+      await rig.send(["job"]);
+      let earlier = { leaderEpoch: await rig.acquireEpoch() };
+      await rig.ack(0, "accept", earlier);
+      for (const repair of [1, 2]) {
+        await rig.sleep(10);
+        expect(await change(rig, "reopen", 0)).toEqual(["changed"]);
+        const current = { leaderEpoch: await rig.acquireEpoch() };
+        expect(await rig.ack(0, "accept", earlier)).toBe("INVALID_RECORD_STATE");
+        await rig.commit({ ...newEpoch(orders, repair), partitionEpoch: repair });
+        expect(await rig.states()).toEqual(["0 locked"]);
+        expect(await rig.ack(0, "accept", current)).toBeUndefined();
+        earlier = current;
+      }
+      expect(await rig.states()).toEqual([]);
+    },
+    { controller },
+  );
+});

@@ -1,7 +1,7 @@
 // A single broker with the topics `orders` and `dlq`, and short forms of the queue calls of group `g`.
 
 import { queueTopicName } from "@varve/model";
-import { BatchBuilder, batchSize, readRecords } from "@varve/record";
+import { BatchBuilder, batchSize, leaderEpochOf, readRecords } from "@varve/record";
 import { nodeCompression } from "@varve/runtime/node";
 import { machine, orders, partitionRecord, signal, topicId, topicRecords, withBroker } from "../broker-rig.ts";
 import { FakeController } from "../fake-controller.ts";
@@ -88,16 +88,25 @@ class QueueRig {
     });
   }
 
+  /** Acquires one job, and returns the leader epoch of its batch. */
+  async acquireEpoch() {
+    const request = { groupId: "g", memberId: "a", from: "earliest", maxRecords: 1, maxBytes: 1e6, maxWaitMs: 0 };
+    const partitions = [{ topicId: orders, partition: 0 }];
+    const [{ value }] = await this.api.acquire({ ...request, partitions, storedCodecs: ["none"] }, signal);
+    return leaderEpochOf(value.chunks[0], 0);
+  }
+
   async values(request) {
     return (await this.acquire(request)).map(({ value }) => value);
   }
 
   /** @returns the error code, if any. */
-  async ack(offset, kind = "accept", { memberId = "a", lastOffset = offset, ...action } = {}) {
+  async ack(offset, kind = "accept", { memberId = "a", lastOffset = offset, leaderEpoch, ...action } = {}) {
     const acknowledgement = {
       id: { topicId: orders, partition: 0 },
       firstOffset: offset,
       lastOffset,
+      leaderEpoch,
       action: { kind, cause: "", ...action },
     };
     const [outcome] = await this.api.acknowledge(

@@ -31,7 +31,7 @@ test.each(["none", "gzip"] as const)("a run ends at a rule, another key or anoth
     expect(runs.flatMap(({ rules }) => rules.map(({ key }) => key))).toEqual([queueHeaders.priority]);
     const singles = runs.flatMap((run) => run.split());
     expect(singles.map((run) => run.copy().record())).toEqual(records);
-    const [copied] = new JobBatches(nodeCompression, [], 0).chunksOf(singles.slice(1), 0);
+    const [copied] = new JobBatches(nodeCompression, [], 0).chunksOf([{ recordRuns: singles.slice(1) }], 0);
     expect([...readRecords(copied, 0, nodeCompression)]).toEqual(records.slice(1));
   }),
 );

@@ -71,7 +71,7 @@ test("a batch whose jobs come from two reads is not sent twice", () =>
     const [one, other] = [await read(), await read()];
     for (const split of [1, 9]) {
       const records = [...one.slice(0, split), ...other.slice(split)];
-      const chunks = new JobBatches(nodeCompression, ["none"], 1e6).chunksOf(records, 0);
+      const chunks = new JobBatches(nodeCompression, ["none"], 1e6).chunksOf([{ recordRuns: records }], 0);
       expect(batchesOf(chunks)).toEqual([{ codec: "none", offsets: offsets(0, 9) }]);
     }
   }));

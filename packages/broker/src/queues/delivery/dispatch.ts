@@ -8,7 +8,6 @@ import { acquireBytesMax } from "../limits.ts";
 import type { LoadedQueue } from "../loaded/loaded-queue.ts";
 import { isStale, type QueueRegistry } from "../loaded/queue-registry.ts";
 import type { QueueContext } from "../queue-context.ts";
-import type { LockedRange } from "../records/record-run.ts";
 import { failed } from "../routing/outcomes.ts";
 import { acquireFairly, mayYield } from "./acquire-fairly.ts";
 import { JobBatches } from "./job-batches.ts";
@@ -378,8 +377,7 @@ function outcomeOf(
   timeMs: number,
 ): Outcome<AcquiredJobs> {
   if (acquired.length > 1) acquired.sort((one, other) => one.firstOffset - other.firstOffset);
-  const records = acquired.length === 1 ? acquired[0]!.recordRuns : acquired.flatMap(recordsOf);
-  const chunks = records.length === 0 ? [] : batches.chunksOf(records, queue.place.leadership.leaderEpoch);
+  const chunks = batches.chunksOf(acquired, queue.place.leadership.leaderEpoch);
   queue.delivered(acquired);
   const { settings } = queue.jobs;
   const lockMs = chosenLockMs ?? settings["share.record.lock.duration.ms"];
@@ -388,8 +386,4 @@ function outcomeOf(
     kind: "ok",
     value: { ranges: acquired.map(rangeOf), chunks, lockMs, waitedMs, timeMs, hasSuspects, deliveryLimit },
   };
-}
-
-function recordsOf({ recordRuns }: LockedRange): LockedRange["recordRuns"] {
-  return recordRuns;
 }

@@ -13,7 +13,7 @@ import {
   subsetHeader,
 } from "@varve/record";
 import { joinAndRelease, keep, release, retain, slabBytesMin, slabs } from "@varve/runtime";
-import type { RecordRun } from "../records/record-run.ts";
+import type { LockedRange, RecordRun } from "../records/record-run.ts";
 
 /**
  * The fraction of a stored batch's uncompressed bytes that a worker must have acquired to get the batch
@@ -51,13 +51,19 @@ export class JobBatches {
 
   /**
    * Puts one partition's acquired records into batches.
-   * @param runs the records, in ascending order of offsets.
+   * @param ranges the jobs, in ascending order of offsets.
    * @param leaderEpoch the epoch to stamp on newly encoded batches.
    * @returns buffers with the batches, in which no offset appears twice. The caller must release each
    *   buffer, so that the buffer pool can reuse it.
    */
-  chunksOf(runs: readonly RecordRun[], leaderEpoch: number): Uint8Array[] {
+  chunksOf(ranges: readonly LockedRange[], leaderEpoch: number): Uint8Array[] {
     const chunks: Uint8Array[] = [];
+    if (ranges.some(({ reopenedEpoch }) => reopenedEpoch !== undefined)) {
+      for (const { recordRuns, reopenedEpoch } of ranges)
+        this.#encode(recordRuns, reopenedEpoch ?? leaderEpoch, chunks);
+      return chunks.map(withoutPinning);
+    }
+    const runs = ranges.length === 1 ? ranges[0]!.recordRuns : ranges.flatMap(({ recordRuns }) => recordRuns);
     let pending = 0;
     for (let start = 0, end = 0; start < runs.length; start = end) {
       const { batch } = runs[start]!;

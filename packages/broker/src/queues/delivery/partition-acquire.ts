@@ -1,7 +1,7 @@
 // One partition's part of an acquire request: finds the best jobs for the worker, and locks them.
 
 import type { AcquiredRange, AcquireRequest } from "@varve/api";
-import { concurrencyMaxOf, hashText, type Instant, type Selection } from "@varve/coordinators";
+import { concurrencyMaxOf, hashText, type Instant, reopenedEpochOf, type Selection } from "@varve/coordinators";
 import { appended, failureOf, type Offset, type QueueSettings, queueHeaders } from "@varve/model";
 import { attributesOf, baseOffsetOf, codecOf, lastOffsetOf } from "@varve/record";
 import { type Clock, isLeased, releaseAll, retain, slabBytesMin, sleep, type Task, turn } from "@varve/runtime";
@@ -249,7 +249,7 @@ export class PartitionAcquire {
         const runs = this.#takeRecords(job.offset, alike, budget);
         const deliveryCount = lock(job, now, concurrencyMax === 1, budget.acquired - jobsBefore);
         for (let at = 0; at < runs.length; at += 1)
-          this.#add(runs[at]!, deliveryCount, jobsBefore + runs[at]!.offset - job.offset);
+          this.#add(runs[at]!, deliveryCount, reopenedEpochOf(job), jobsBefore + runs[at]!.offset - job.offset);
         queue.lastServedMs = now.monotonicMs;
         if (budget.records <= recordsLeft) return;
       }
@@ -415,7 +415,7 @@ export class PartitionAcquire {
     return isAwaited() ? wait() : undefined;
   }
 
-  #add(run: RecordRun, deliveryCount: number, jobsBefore: number): void {
+  #add(run: RecordRun, deliveryCount: number, reopenedEpoch: number | undefined, jobsBefore: number): void {
     const { bytes } = run.batch;
     if (this.#retained.at(-1) !== bytes && isLeased(bytes)) {
       retain(bytes);
@@ -426,6 +426,7 @@ export class PartitionAcquire {
     const lastOffset = (run.end - 1) as Offset;
     const isNext =
       last?.deliveryCount === deliveryCount &&
+      last.reopenedEpoch === reopenedEpoch &&
       last.lastOffset === run.offset - 1 &&
       jobsBefore - last.jobsBefore === run.offset - last.firstOffset;
     if (isNext) {
@@ -437,6 +438,7 @@ export class PartitionAcquire {
         firstOffset,
         lastOffset,
         deliveryCount,
+        reopenedEpoch,
         recordRuns: [run],
         jobsBefore,
       });

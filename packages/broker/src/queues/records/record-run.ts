@@ -37,6 +37,8 @@ export interface LockedRange extends AcquiredRange {
   readonly recordRuns: readonly RecordRun[];
   /** How many jobs the request had locked before this range, over all its partitions. */
   readonly jobsBefore: number;
+  /** See `reopenedEpochOf`. */
+  readonly reopenedEpoch: number | undefined;
 }
 
 /**

@@ -27,7 +27,7 @@ export { hashBytes, hashText } from "./partition/hash.ts";
 export type { Instant } from "./partition/instant.ts";
 export type { JobEvent, JobQueueObserver, LastDelivery } from "./partition/job-endings.ts";
 export { JobQueue } from "./partition/job-queue.ts";
-export { isReopened, type Job } from "./partition/job-rows.ts";
+export { isReopened, type Job, reopenedEpochOf } from "./partition/job-rows.ts";
 export { summaryOf } from "./partition/job-status.ts";
 export { KeyWindow } from "./partition/key-window.ts";
 export { unknownOwner } from "./partition/locks.ts";

@@ -6,7 +6,7 @@ import { afterInterruption, backoffMsOf, countsExpiries, excusedAfterExpiry, isE
 import { isAwaited } from "./early-accepts.ts";
 import type { Instant } from "./instant.ts";
 import type { JobFailure } from "./job-failures.ts";
-import { isReopened, type Job } from "./job-rows.ts";
+import { isReopened, type Job, reopenedEpochOf } from "./job-rows.ts";
 import { withRetryRules } from "./job-rules.ts";
 import type { JobStore } from "./job-store.ts";
 import { newLock, unknownOwner } from "./locks.ts";
@@ -227,8 +227,9 @@ export class Acknowledgements {
   #mayAcknowledge(
     owner: number,
     job: Job,
-    { action, deliveryCount = job.deliveryCount }: Omit<Acknowledgement, "id">,
+    { action, deliveryCount = job.deliveryCount, leaderEpoch = -1 }: Omit<Acknowledgement, "id">,
   ): boolean {
+    if (leaderEpoch >= 0 && leaderEpoch !== (reopenedEpochOf(job) ?? leaderEpoch)) return false;
     const holder = this.#options.store.index.locks.ownerOf(job.offset);
     if ((holder === owner || holder === unknownOwner) && deliveryCount === job.deliveryCount) return true;
     // Otherwise the acknowledgement is late: a lock has expired, and no other worker has the job.

@@ -56,6 +56,15 @@ export function isReopened(job: Job | undefined): boolean {
   return job !== undefined && job.priority > jobPriorityMax;
 }
 
+/**
+ * What stands for the leader epoch in the batch that delivers a reopened job; undefined for any other job. The delivery
+ * count starts again at a reopening, so it cannot tell this delivery from an earlier one whose ack is resent. Every
+ * worker returns the epoch with its ack. This one comes from the stored due time, and is above any leader's.
+ */
+export function reopenedEpochOf(job: Job): number | undefined {
+  return isReopened(job) ? 2 ** 30 + (Math.floor(job.dueMs) % 2 ** 30) : undefined;
+}
+
 export const blockOffsets = 256;
 
 export const states: readonly JobState[] = ["ready", "locked", "delayed", "blocked", "dead"];
