@@ -114,3 +114,16 @@ test("many small queues without workers stay within the budget", async () => {
   worker.close();
   await stage.settle();
 });
+
+test("queue partitions that were each used once stay within the budget", async () => {
+  const topic = stage.name("wide");
+  await stage.run(varve.admin.createTopic({ name: topic, partitions: 6 }));
+  for (const at of numbers(24)) {
+    const group = `reader-${at}`;
+    await stage.run(varve.admin.queues.create(group, { topics: [topic], from: "earliest", deadLetter: false }));
+    await world.runFor(2_000);
+    expect(fillRatio()).toBeLessThan(1.15);
+  }
+  await stage.run(varve.send(topic, { value: "a" }));
+  expect(await stage.run(varve.raw.jobs.take("reader-0", topic, { limit: 1, waitMs: 1_000 }))).toHaveLength(1);
+});

@@ -37,3 +37,5 @@ export const queueTickMs = 5_000;
  * after this long.
  */
 export const queueIdleMsMax = 60_000;
+/** When memory is short, a small one is dropped after this long. */
+export const queueIdleMsMin = 100;

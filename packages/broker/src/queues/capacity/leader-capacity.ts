@@ -3,7 +3,7 @@
 import { hashBytes, keyWindowDeliveriesMax, queueFills, queueLimits, toJob } from "@varve/coordinators";
 import { compileJobFilter, type Failure } from "@varve/model";
 import type { Partition } from "@varve/partition";
-import { type LimitUse, type MemoryUse, shedLargestFirst } from "@varve/runtime";
+import { type LimitUse, type MemoryUse, shedLargestFirst, totalUse } from "@varve/runtime";
 import type { BrokerContext } from "../../context.ts";
 import { isCancel } from "../records/cancel-records.ts";
 import { queueHolder } from "./coordinator-capacity.ts";
@@ -32,7 +32,9 @@ export class LeaderCapacity {
           ([{ spiller }], share) => spiller.shed(share),
         ),
       *led() {
-        for (const [{ place }, use] of uses) yield [place.partition.id, use];
+        // Thousands of queues may read one partition, and each entry costs a forecast some work.
+        for (const [{ id }, queues] of Map.groupBy(uses, ([{ place }]) => place.partition))
+          yield [id, totalUse(queues, ([, use]) => use)];
       },
       *holders() {
         for (const [{ place }, use] of uses) yield queueHolder(place.groupId, use.heapBytes + use.bufferBytes);

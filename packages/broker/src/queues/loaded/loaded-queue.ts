@@ -9,7 +9,7 @@ import { QueueCapacity } from "../capacity/queue-capacity.ts";
 import { DeadLetters } from "../dead-letters/dead-letters.ts";
 import { MovedKeys } from "../growth/moved-keys.ts";
 import { JobTracker } from "../jobs/job-tracker.ts";
-import { queueIdleMsMax, queueTickMs } from "../limits.ts";
+import { queueIdleMsMax, queueIdleMsMin, queueTickMs } from "../limits.ts";
 import { instant, type QueueContext, type QueuePlace } from "../queue-context.ts";
 import { BackgroundReads } from "../reading/background-reads.ts";
 import { QueueSource, type Reading } from "../reading/queue-source.ts";
@@ -443,6 +443,15 @@ export class LoadedQueue {
       this.tick();
     };
     this.#timer = { handle: clock.setTimer(delayMs, fire), atMs: now.monotonicMs + delayMs };
+  }
+
+  /** Whether the queue may be unloaded ahead of its time: it is unused, and too small to spill, so it loads quickly. */
+  isDispensable(nowMs: number): boolean {
+    const { jobs, capacity } = this;
+    if (nowMs < this.#lastUseMs + queueIdleMsMin || this.waiters.size > 0 || capacity.spiller.isShort) return false;
+    if (jobs.counts.locked + jobs.counts.dead > 0 || jobs.hasChanges || !this.#writer.isIdle) return false;
+    // The next load would lock the jobs of a stored reservation.
+    return !this.#background.expiries.isEnabled && jobs.bookkeeping.reservedEnd <= jobs.head.readOffset;
   }
 
   /** Runs the queue's timed work: expires locks, starts a state write that is due, and unloads an idle queue. */

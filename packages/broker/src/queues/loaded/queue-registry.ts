@@ -80,6 +80,8 @@ export class QueueRegistry {
     this.holds = new Holds(context.broker, () => this.all());
     this.#context = context;
     this.#catalog = catalog;
+    // `LeaderCapacity` counts the queues' memory.
+    context.broker.memory.add("queues", { use: () => ({ heapBytes: 0 }), shed: (bytes) => this.#unloadUnused(bytes) });
     context.signal.addEventListener("abort", () => {
       this.#ticks?.cancel();
       this.#throttledUntilMs.clear();
@@ -223,6 +225,23 @@ export class QueueRegistry {
     }
     this.#ticks = undefined;
     this.#scheduleTicks();
+  }
+
+  /** Unloads unused queues, the first loaded first, until about `bytes` are free. @returns the freed bytes. */
+  #unloadUnused(bytes: number): number {
+    const nowMs = this.#context.broker.clock.monotonicMs();
+    let freedBytes = 0;
+    for (const group of this.#byGroup.values()) {
+      if (freedBytes >= bytes) break;
+      // A request that waits for one partition to load still needs the others.
+      if (group.values().some(({ queue }) => queue === undefined)) continue;
+      for (const { queue, unload } of group) {
+        if (!queue!.isDispensable(nowMs) || this.holds.has(queue!)) continue;
+        freedBytes += queue!.capacity.memory.heapBytes;
+        unload(new ClusterError("FENCED_STATE_EPOCH", "the queue was idle"));
+      }
+    }
+    return freedBytes;
   }
 
   /** The error for the requests that are pending when a queue is unloaded. */

@@ -21,6 +21,10 @@ export class GroupCommit {
     this.#write = write;
   }
 
+  get isIdle(): boolean {
+    return (this.#next ?? this.#running) === undefined;
+  }
+
   /** Resolves when a write that began after this call is done. */
   commit(): Promise<void> {
     if (this.#next === undefined) {

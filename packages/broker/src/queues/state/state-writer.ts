@@ -91,6 +91,11 @@ export class StateWriter {
     this.durableReadOffset = this.#sentReadOffset;
   }
 
+  /** Whether no write is in flight or requested. */
+  get isIdle(): boolean {
+    return this.#commits.isIdle;
+  }
+
   /** Resolves when all changes so far are durable. If the queue is unloaded, rejects after the write in flight. */
   commit(): Promise<void> {
     return this.#commits.commit();

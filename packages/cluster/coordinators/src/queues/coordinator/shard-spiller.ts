@@ -12,6 +12,12 @@ import type { ShardState } from "./state.ts";
 /** The growth between two checks of the memory budget. */
 const uncheckedBytesMax = 16_384;
 
+/**
+ * The blocks that even an empty queue partition has, and about their cost. They stay in memory, since a page and a
+ * tree for each partition would take more.
+ */
+const emptyPartition = { blocks: 2, bytes: 768 };
+
 interface Spillable {
   spill(pages: ScratchPages): number;
 }
@@ -30,11 +36,14 @@ export function jobsOf(state: ShardState): ShardPart {
   const { groups, ledger, spilled } = state;
   return {
     memory: () => memoryOfJobs(state),
-    spillableBytes: () => state.bytes - spilled.bytes + ledger.residentEntryBytes,
+    spillableBytes: () =>
+      Math.max(0, state.bytes - spilled.bytes - state.partitionCount * emptyPartition.bytes) +
+      ledger.residentEntryBytes,
     index: { spill: (pages) => ledger.spillIndexes(pages) },
     *maps() {
       for (const { topics } of groups.values())
-        for (const { partitions } of topics.values()) for (const { blocks } of partitions.values()) yield blocks;
+        for (const { partitions } of topics.values())
+          for (const { blocks } of partitions.values()) if (blocks.size > emptyPartition.blocks) yield blocks;
       for (const { partitions } of ledger.groups.values()) for (const { blocks } of partitions.values()) yield blocks;
     },
   };
