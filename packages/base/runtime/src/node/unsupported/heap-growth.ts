@@ -3,9 +3,11 @@
 // - Under a light load it allows the old generation about 12 MB of growth, and marks it every few
 //   seconds, which delays requests by 10 to 30 ms. Here it may double between full collections.
 // - It enlarges the young generation whenever enough has survived, however long that took, so every
-//   broker ends up with up to 64 MB of it. Here it grows only while young collections are frequent.
+//   broker ends up with up to 64 MB of it. Here it grows only while young collections are frequent,
+//   and only as far as the old generation has space for it.
 
 import { repeatInBackground } from "../clock.ts";
+import { processMemoryLimits } from "../memory-capacity.ts";
 import { maySetFlags, setFlag } from "./v8-flags.ts";
 
 /**
@@ -17,13 +19,21 @@ const pollMs = 500;
 /** The young generation may always grow to this capacity. */
 const youngBytesMin = 4_000_000;
 const youngCollectionsPerSecondMax = 16;
+/**
+ * The young generation's largest capacity, as a fraction of the old one's limit. V8 lets the old generation grow
+ * halfway to its limit, and runs full collections back to back if the young one does not fit into that. A full
+ * memory budget leaves a fifth of the limit free.
+ */
+const youngShareMax = 0.1;
 
 /**
- * Whether V8's young generation may grow, which it may while it is small or is collected often.
+ * Whether V8's young generation may grow, which it may while it is small, or is collected often and may double.
  * @param capacityBytes what can be allocated between two young collections.
  */
-export function mayGrowYoung(capacityBytes: number, allocatedBytesPerSecond: number): boolean {
-  return capacityBytes < youngBytesMin || allocatedBytesPerSecond > youngCollectionsPerSecondMax * capacityBytes;
+export function mayGrowYoung(capacityBytes: number, allocatedBytesPerSecond: number, oldLimitBytes: number): boolean {
+  if (capacityBytes < youngBytesMin) return true;
+  const isBusy = allocatedBytesPerSecond > youngCollectionsPerSecondMax * capacityBytes;
+  return isBusy && 2 * capacityBytes <= youngShareMax * oldLimitBytes;
 }
 
 /**
@@ -45,11 +55,13 @@ function limitYoungGrowth(v8: typeof import("node:v8")): void {
   let before = allocatedBytes();
   // Older versions of Node do not count allocation.
   if (before === undefined) return;
+  const oldLimitBytes = processMemoryLimits().heapBytes;
   let mayGrow = true;
   repeatInBackground(pollMs, () => {
     const now = allocatedBytes()!;
     const young = v8.getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space")!;
-    const should = mayGrowYoung(young.space_used_size + young.space_available_size, ((now - before!) * 1_000) / pollMs);
+    const capacityBytes = young.space_used_size + young.space_available_size;
+    const should = mayGrowYoung(capacityBytes, ((now - before!) * 1_000) / pollMs, oldLimitBytes);
     if (should !== mayGrow) setFlag(should ? "growYoungGeneration" : "freezeYoungGeneration");
     [before, mayGrow] = [now, should];
   });
