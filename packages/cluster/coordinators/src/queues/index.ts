@@ -1,13 +1,8 @@
 // Share groups: the state of a queue partition, and the coordinator that stores it.
 
 export type { QueueUsage } from "./coordinator/capacity.ts";
-export {
-  type QueueOwner,
-  QueueShard,
-  type QueueShardOptions,
-  type ShardParts,
-  type StoredQueue,
-} from "./coordinator/queue-shard.ts";
+export { QueueShard, type QueueShardOptions, type StoredQueue } from "./coordinator/queue-shard.ts";
+export type { QueueOwner, ShardParts } from "./coordinator/shard-load.ts";
 export { blockCost } from "./coordinator/state.ts";
 export { outcomesLoading } from "./ledger/deferred-outcomes.ts";
 export { jobIdHasher, type LedgerView, loadingJob, unknownJob } from "./ledger/descriptions.ts";

@@ -28,13 +28,11 @@ import {
   type TopicId,
   temporaryQueueOwner,
 } from "@varve/model";
-import { type MemoryGate, stepBudgetMs, type Timer } from "@varve/runtime";
-import { type CoordinatorLog, type CoordinatorPorts, ReplicatedState, replayLog } from "../../shard/index.ts";
-import { deferOutcome, replayOutcome } from "../ledger/deferred-outcomes.ts";
+import type { MemoryGate, Timer } from "@varve/runtime";
+import type { CoordinatorLog, ReplicatedState } from "../../shard/index.ts";
 import { JobLedger } from "../ledger/job-ledger.ts";
 import type { LedgerOptions } from "../ledger/ledger-keeper.ts";
 import { queueHeartbeatIntervalMs as heartbeatIntervalMs, queueFills, queuesPerPageMax } from "../limits.ts";
-import type { SpillPorts } from "../spill/spiller.ts";
 import { type QueueUsage, shardFillOf, usageOf } from "./capacity.ts";
 import { checkDeadLetterTopic, withPins } from "./config-rules.ts";
 import {
@@ -53,25 +51,24 @@ import { Members } from "./members.ts";
 import { takePermits } from "./permits.ts";
 import { hasReservation, storedStartOf } from "./progress.ts";
 import type { QueueRecord } from "./records.ts";
-import { jobsOf, resultsOf, ShardSpiller } from "./shard-spiller.ts";
-import { queueMachine, type ShardState } from "./state.ts";
+import {
+  type LoadedShard,
+  loadOutcomes,
+  loadShard,
+  type QueueOwner,
+  type ShardLoadOptions,
+  type ShardParts,
+} from "./shard-load.ts";
+import type { ShardState } from "./state.ts";
 import { disagreement, reconciled } from "./worker-options.ts";
 
-/** The owners of the memory budget for which a coordinator holds state. */
-export type QueueOwner = "queues" | "results";
-export type ShardParts = Readonly<Record<QueueOwner, ShardSpiller>>;
-
-export interface QueueShardOptions extends CoordinatorPorts, LedgerOptions {
+export interface QueueShardOptions extends ShardLoadOptions, LedgerOptions {
   /**
    * Returns the cluster's metadata. The coordinator deletes the queue state of any topic that is missing
    * from it, so it must be at least as recent as the metadata that earlier coordinators saw.
    */
   image(): MetadataImage;
   readonly gates?: Readonly<Record<QueueOwner, MemoryGate>>;
-  /** Lets the coordinator move state to disk when memory is short. */
-  readonly spill?: SpillPorts;
-  /** Counts the state in the memory budget while it loads, until the returned function is called. */
-  countLoad?(parts: ShardParts): () => void;
 }
 
 export interface StoredQueue {
@@ -101,11 +98,7 @@ export class QueueShard {
   #checkedTopics: MetadataImage["topics"];
   #sweep: Timer | undefined;
 
-  private constructor(
-    replicated: ReplicatedState<ShardState, QueueRecord>,
-    options: QueueShardOptions,
-    parts: ShardParts,
-  ) {
+  private constructor({ replicated, parts }: LoadedShard, options: QueueShardOptions) {
     this.parts = parts;
     for (const { spiller } of Object.values(parts)) if (spiller !== undefined) spiller.isLoading = false;
     this.#replicated = replicated;
@@ -128,35 +121,13 @@ export class QueueShard {
    * @throws {ClusterError} if the log cannot be read or decoded.
    */
   static async load(log: CoordinatorLog, options: QueueShardOptions): Promise<QueueShard> {
-    const translate = ({ slots }: ShardState, records: readonly QueueRecord[]) => slots.translate(records);
-    const state = queueMachine.initial();
-    const queues = new ShardSpiller(jobsOf(state), options.spill);
-    const results = new ShardSpiller(resultsOf(state), options.spill);
-    const parts = { queues, results };
-    function replay(_: ShardState, record: QueueRecord): void {
-      queueMachine.replay(state, record);
-      queues.replayed();
-      results.replayed();
-    }
-    const endCount = options.countLoad?.(parts);
-    try {
-      const machine = { ...queueMachine, initial: () => state, replay, translate, defers: deferOutcome };
-      return new QueueShard(await ReplicatedState.load(options, log, machine), options, parts);
-    } catch (error) {
-      for (const { spiller } of Object.values(parts)) spiller?.close();
-      throw error;
-    } finally {
-      endCount?.();
-    }
+    return new QueueShard(await loadShard(log, options), options);
   }
 
   /** Loads the results and errors that `load` has deferred, while the shard serves. Closes the shard if that fails. */
   async loadDeferred(log: CoordinatorLog): Promise<void> {
     try {
-      await replayLog(this.#options, log, stepBudgetMs, (record) => {
-        this.signal.throwIfAborted();
-        if (replayOutcome(this.#replicated.state, record)) this.parts.results.replayedInLoad();
-      });
+      await loadOutcomes(log, this.#options, { replicated: this.#replicated, parts: this.parts });
       this.ledger.deferredLoaded();
     } catch (error) {
       this.close(`the job results cannot be loaded: ${failureOf(error).message}`);
