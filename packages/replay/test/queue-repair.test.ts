@@ -349,3 +349,16 @@ describe("a queue's repair is rejected", () => {
     }),
   );
 });
+
+test("a completed job runs again although its expiry time has passed", () =>
+  onStage(async (stage) => {
+    await stage.create("orders", [], one);
+    await using billing = start(stage, ordered);
+    await stage.varve.send("orders", order("a", 0, true));
+    await stage.varve.send("orders", order("a", 1), { expiresInMs: 5_000 });
+    await stage.varve.send("orders", order("a", 2));
+    await sleep(stage, 10_000);
+    expect(billing.take()).toEqual([0, 1, 2]);
+    expect(await stage.replay(repair)).toMatchObject({ written: 3 });
+    expect(billing.take()).toEqual([0, 1, 2]);
+  }));

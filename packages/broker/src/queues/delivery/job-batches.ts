@@ -1,7 +1,7 @@
 // Builds the batches of an acquire response. A stored batch goes out as it is if the worker accepts
 // that and has acquired most of it. Other records go out in new batches.
 
-import type { Codec, Compression } from "@varve/model";
+import { type Codec, type Compression, queueHeaders } from "@varve/model";
 import {
   attributesOf,
   BatchBuilder,
@@ -60,7 +60,7 @@ export class JobBatches {
     const chunks: Uint8Array[] = [];
     if (ranges.some(({ reopenedEpoch }) => reopenedEpoch !== undefined)) {
       for (const { recordRuns, reopenedEpoch } of ranges)
-        this.#encode(recordRuns, reopenedEpoch ?? leaderEpoch, chunks);
+        this.#encode(recordRuns, reopenedEpoch ?? leaderEpoch, chunks, reopenedEpoch ? appendReopened : appendRun);
       return chunks.map(withoutPinning);
     }
     const runs = ranges.length === 1 ? ranges[0]!.recordRuns : ranges.flatMap(({ recordRuns }) => recordRuns);
@@ -115,7 +115,7 @@ export class JobBatches {
   }
 
   /** Adds one uncompressed batch per range of consecutive offsets. */
-  #encode(runs: readonly RecordRun[], leaderEpoch: number, chunks: Uint8Array[]): void {
+  #encode(runs: readonly RecordRun[], leaderEpoch: number, chunks: Uint8Array[], add = appendRun): void {
     for (let at = 0; at < runs.length;) {
       const { offset: baseOffset, sizeBytes } = runs[at]!;
       let end = at + 1;
@@ -123,7 +123,7 @@ export class JobBatches {
       for (; runs[end]?.offset === runs[end - 1]!.end; end += 1) capacity += runs[end]!.sizeBytes;
       const builder = new BatchBuilder(unlimited, this.#compression);
       builder.provide(slabs.take(capacity));
-      while (at < end && appendRun(builder, runs[at]!)) at += 1;
+      while (at < end && add(builder, runs[at]!)) at += 1;
       const batch = builder.finish();
       stampBatch(batch, 0, baseOffset, leaderEpoch);
       chunks.push(batch);
@@ -149,6 +149,13 @@ function appendRun(builder: BatchBuilder, run: RecordRun): boolean {
   for (let offset = run.offset; offset < run.end; offset += 1)
     if (!builder.appendEncoded(run.timestamp, run.encodedContent(offset))) return false;
   return true;
+}
+
+/** Appends a reopened job without its expiry time, for which a worker would hand it back again and again. */
+function appendReopened(builder: BatchBuilder, run: RecordRun): boolean {
+  const { timestamp, key, value, headers } = run.record();
+  const kept = headers.filter((header) => header.key !== queueHeaders.expiresAt);
+  return kept.length === headers.length ? appendRun(builder, run) : builder.append(timestamp, key, value, kept);
 }
 
 /**
