@@ -32,5 +32,7 @@ function rowOf(replay: ListedReplay): (string | number)[] {
   const [range, filter] = selection
     ? [cell(boundsText(selection, replay)), selection.where ?? "-"]
     : ["unknown", "unknown"];
-  return [saved, status, source, target, range, total, remaining, written, filtered, replay.rejected.length, filter];
+  // The group has a repair's progress, and the checkpoint only its end.
+  const progress = status === "unfinished" && target.startsWith("group ") ? ["-", "-"] : [remaining, written];
+  return [saved, status, source, target, range, total, ...progress, filtered, replay.rejected.length, filter];
 }
