@@ -10,7 +10,7 @@ export const clusterErrors = {
     code: 1,
     retriable: false,
     about:
-      "The offset is outside the log, possibly because retention deleted it. Reset to the earliest or latest offset.",
+      "The offset or time is outside the stored range, possibly because retention deleted it. Choose one within the range.",
   },
   CORRUPT_MESSAGE: {
     code: 2,
