@@ -42,6 +42,9 @@ export const queues: Kind = {
         // A rejected addition may have created its queue. Those named `jobs-` belong to the kind below.
         const stored = (await admin.queues.list()).filter(({ groupId }) => !groupId.startsWith("jobs-"));
         await each(stored, 8, ({ groupId }) => cluster.retry(() => admin.queues.delete(groupId)));
+        // A dead-letter topic outlives its queue.
+        const topics = (await admin.listTopics()).filter(({ name }) => /^dlq\.(?!jobs-)/.test(name));
+        await each(topics, 8, ({ name }) => admin.deleteTopic(name));
       },
     };
   },
