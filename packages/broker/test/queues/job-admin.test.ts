@@ -178,3 +178,24 @@ test("a resent accept ends no later delivery of a job that a repair has reopened
     { controller },
   );
 });
+
+test("a late accept ends a reopened job, although the queue has a backoff", () => {
+  const controller = controllerWith();
+  controller.commit({ kind: "feature-level", level: 9 });
+  return withQueues(
+    async (rig) => {
+      await rig.configure({ "share.retry.backoff.ms": 10_000, "share.record.lock.duration.ms": 1_000 });
+      await rig.send(["job"]);
+      await rig.acquire();
+      await rig.ack(0);
+      await change(rig, "reopen", 0);
+      const leaderEpoch = await rig.acquireEpoch();
+      await rig.sleep(2_000);
+      expect(await rig.ack(0, "accept", { leaderEpoch })).toBeUndefined();
+      await rig.send(["ordinary"]);
+      await rig.acquire();
+      expect(await rig.ack(1, "accept", { leaderEpoch })).toBe("INVALID_RECORD_STATE");
+    },
+    { controller },
+  );
+});

@@ -6,7 +6,7 @@ import { afterInterruption, backoffMsOf, countsExpiries, excusedAfterExpiry, isE
 import { isAwaited } from "./early-accepts.ts";
 import type { Instant } from "./instant.ts";
 import type { JobFailure } from "./job-failures.ts";
-import { isReopened, type Job, reopenedEpochOf } from "./job-rows.ts";
+import { isReopened, type Job, reopenedEpochMin, reopenedEpochOf } from "./job-rows.ts";
 import { withRetryRules } from "./job-rules.ts";
 import type { JobStore } from "./job-store.ts";
 import { newLock, unknownOwner } from "./locks.ts";
@@ -149,7 +149,8 @@ export class Acknowledgements {
       // After an excused expiry, a late accept could finish the job although the repair has overwritten its effect.
       if (isLeaving || this.#followsRepair(job)) this.#applyTo(job, { kind: "return" }, now);
       else if (excused === undefined) store.index.unlock({ ...job, state: "dead" }, { cause });
-      else this.#retry({ ...job, excused }, delayMs, now);
+      // A backoff would change a reopened job's due time, and so void its late accept.
+      else this.#retry({ ...job, excused }, isReopened(job) ? 0 : delayMs, now);
     }
     if (offsets.length > 0) this.#countFailure(cause, now);
   }
@@ -229,7 +230,8 @@ export class Acknowledgements {
     job: Job,
     { action, deliveryCount = job.deliveryCount, leaderEpoch = -1 }: Omit<Acknowledgement, "id">,
   ): boolean {
-    if (leaderEpoch >= 0 && leaderEpoch !== (reopenedEpochOf(job) ?? leaderEpoch)) return false;
+    if (leaderEpoch >= 0 && leaderEpoch !== (reopenedEpochOf(job) ?? Math.min(leaderEpoch, reopenedEpochMin - 1)))
+      return false;
     const holder = this.#options.store.index.locks.ownerOf(job.offset);
     if ((holder === owner || holder === unknownOwner) && deliveryCount === job.deliveryCount) return true;
     // Otherwise the acknowledgement is late: a lock has expired, and no other worker has the job.

@@ -56,13 +56,16 @@ export function isReopened(job: Job | undefined): boolean {
   return job !== undefined && job.priority > jobPriorityMax;
 }
 
+/** The epochs from here on stand for reopenings. Leaders reach them only after about a thousand promotions. */
+export const reopenedEpochMin: number = 2 ** 31 - 2 ** 24;
+
 /**
  * What stands for the leader epoch in the batch that delivers a reopened job; undefined for any other job. The delivery
- * count starts again at a reopening, so it cannot tell this delivery from an earlier one whose ack is resent. Every
- * worker returns the epoch with its ack. This one comes from the stored due time, and is above any leader's.
+ * count starts again at a reopening, so it cannot tell this delivery from an earlier one whose ack is resent. Workers
+ * other than Kafka's return the epoch with their acks. This one comes from the stored due time.
  */
 export function reopenedEpochOf(job: Job): number | undefined {
-  return isReopened(job) ? 2 ** 30 + (Math.floor(job.dueMs) % 2 ** 30) : undefined;
+  return isReopened(job) ? reopenedEpochMin + (Math.floor(job.dueMs) % 2 ** 24) : undefined;
 }
 
 export const blockOffsets = 256;
