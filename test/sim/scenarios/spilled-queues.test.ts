@@ -124,6 +124,8 @@ test("queue partitions that were each used once stay within the budget", async (
     await world.runFor(2_000);
     expect(fillRatio()).toBeLessThan(1.15);
   }
+  const { partitions } = await stage.run(varve.admin.queues.describe("reader-0"));
+  expect(Math.min(...partitions.map(({ status }) => status.idleMs))).toBeGreaterThan(40_000);
   await stage.run(varve.send(topic, { value: "a" }));
   expect(await stage.run(varve.raw.jobs.take("reader-0", topic, { limit: 1, waitMs: 1_000 }))).toHaveLength(1);
 });

@@ -445,13 +445,14 @@ export class LoadedQueue {
     this.#timer = { handle: clock.setTimer(delayMs, fire), atMs: now.monotonicMs + delayMs };
   }
 
-  /** Whether the queue may be unloaded ahead of its time: it is unused, and too small to spill, so it loads quickly. */
+  /** Whether the queue may be unloaded ahead of its time: it is unused, and has no state on disk to load again. */
   isDispensable(nowMs: number): boolean {
     const { jobs, capacity } = this;
     if (nowMs < this.#lastUseMs + queueIdleMsMin || this.waiters.size > 0 || capacity.spiller.isShort) return false;
     if (jobs.counts.locked + jobs.counts.dead > 0 || jobs.hasChanges || !this.#writer.isIdle) return false;
+    if (this.throttle.hasUnused || this.#background.expiries.isEnabled) return false;
     // The next load would lock the jobs of a stored reservation.
-    return !this.#background.expiries.isEnabled && jobs.bookkeeping.reservedEnd <= jobs.head.readOffset;
+    return jobs.bookkeeping.reservedEnd <= jobs.head.readOffset;
   }
 
   /** Runs the queue's timed work: expires locks, starts a state write that is due, and unloads an idle queue. */

@@ -68,6 +68,8 @@ export class QueueRegistry {
    */
   readonly #entries = new Map<string, Entry>();
   readonly #byGroup = new Map<string, Set<Entry>>();
+  /** The number of running calls of `use`, for the queues that have any. */
+  readonly #calls = new Map<LoadedQueue, number>();
   /**
    * The groups whose state their coordinator has rejected for lack of space. Each value is the monotonic
    * time until which the group reads only a few jobs from its logs, so that it has little state to store.
@@ -161,9 +163,16 @@ export class QueueRegistry {
   ): Promise<T> {
     const once = async () => {
       const queue = await this.get(groupId, id, from, ifOwner);
-      const result = await work(queue);
-      await queue.commit();
-      return result;
+      this.#calls.set(queue, (this.#calls.get(queue) ?? 0) + 1);
+      try {
+        const result = await work(queue);
+        await queue.commit();
+        return result;
+      } finally {
+        const left = this.#calls.get(queue)! - 1;
+        if (left > 0) this.#calls.set(queue, left);
+        else this.#calls.delete(queue);
+      }
     };
     return once().catch((error) => (isStale(error) ? once() : Promise.reject(error)));
   }
@@ -229,19 +238,30 @@ export class QueueRegistry {
 
   /** Unloads unused queues, the first loaded first, until about `bytes` are free. @returns the freed bytes. */
   #unloadUnused(bytes: number): number {
-    const nowMs = this.#context.broker.clock.monotonicMs();
     let freedBytes = 0;
     for (const group of this.#byGroup.values()) {
       if (freedBytes >= bytes) break;
       // A request that waits for one partition to load still needs the others.
       if (group.values().some(({ queue }) => queue === undefined)) continue;
-      for (const { queue, unload } of group) {
-        if (!queue!.isDispensable(nowMs) || this.holds.has(queue!)) continue;
-        freedBytes += queue!.capacity.memory.heapBytes;
-        unload(new ClusterError("FENCED_STATE_EPOCH", "the queue was idle"));
+      for (const entry of group) {
+        if (!this.#isDispensable(entry.queue!)) continue;
+        freedBytes += entry.queue!.capacity.memory.heapBytes;
+        this.#unloadEarly(entry.queue!, entry.unload).catch(failureOf);
       }
     }
     return freedBytes;
+  }
+
+  /** Stores since when the queue is idle, for health and for pruning, and then unloads it unless it is in use again. */
+  async #unloadEarly(queue: LoadedQueue, unload: Entry["unload"]): Promise<void> {
+    queue.jobs.times.noteIdle(instant(this.#context.broker.clock));
+    if (queue.jobs.hasChanges) await queue.commit();
+    if (this.#isDispensable(queue)) unload(new ClusterError("FENCED_STATE_EPOCH", "the queue was idle"));
+  }
+
+  #isDispensable(queue: LoadedQueue): boolean {
+    const isInUse = this.#calls.has(queue) || this.holds.has(queue);
+    return !isInUse && queue.isDispensable(this.#context.broker.clock.monotonicMs());
   }
 
   /** The error for the requests that are pending when a queue is unloaded. */

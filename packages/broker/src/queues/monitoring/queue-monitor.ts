@@ -36,6 +36,8 @@ interface HostedQueue {
 
 const refreshIntervalMs = 5_000;
 const concurrentGroups = 32;
+/** No further group is polled beside groups with this many partitions, since a poll may have to load them all. */
+const concurrentPartitions = 128;
 /**
  * The kinds of queue problem that this monitor reports as health warnings. Unreadable logs, overdue
  * retention and open transactions are reported by the partition's leader or the transaction's
@@ -215,7 +217,7 @@ export class QueueMonitor {
         if (fingerprint !== undefined) fingerprints.set(queue.groupId, fingerprint);
         if (
           (fingerprint !== undefined && fingerprint !== this.#fingerprints.get(queue.groupId)) ||
-          !this.#mayBeEmpty(queue)
+          !this.#wasEmpty(queue)
         ) {
           polled.push({ shard, queue });
           continue;
@@ -230,14 +232,15 @@ export class QueueMonitor {
       if (slicer.shouldYield) await slicer.yieldNow();
       const isFinished = (id: PartitionId) =>
         shard.startOf(queue.groupId, id) >= (this.#bounds.get(id)?.highWatermark ?? Number.POSITIVE_INFINITY);
-      if (!this.#partitionsOf(queue).every(isFinished)) polled.push({ shard, queue });
-      else next.set(queue.groupId, this.#reports.get(queue.groupId) ?? this.#emptyReports(queue));
+      if (this.#partitionsOf(queue).every(isFinished)) next.set(queue.groupId, this.#reports.get(queue.groupId)!);
+      else polled.push({ shard, queue });
     }
     const before = new Map(polled.map(({ queue }) => [queue.groupId, this.#reports.get(queue.groupId) ?? []]));
     while (polled.length > 0) {
-      await Promise.all(
-        polled.splice(0, concurrentGroups).map(async (one) => next.set(one.queue.groupId, await this.#poll(one))),
-      );
+      let count = 0;
+      for (let partitions = 0; count < Math.min(polled.length, concurrentGroups) && partitions < concurrentPartitions;)
+        partitions += this.#partitionsOf(polled[count++]!.queue).length;
+      await Promise.all(polled.splice(0, count).map(async (one) => next.set(one.queue.groupId, await this.#poll(one))));
     }
     this.#reports = next;
     this.#rates.endPass(broker.clock.monotonicMs(), before);
@@ -250,21 +253,12 @@ export class QueueMonitor {
     return `${starts} ${shard.configOf(queue.groupId).get("share.paused")}`;
   }
 
-  /** A group without a report may be empty too. Polling it would load every queue after a coordinator's failover. */
-  #mayBeEmpty({ groupId, topicIds }: StoredQueue): boolean {
+  #wasEmpty({ groupId, topicIds }: StoredQueue): boolean {
     const reports = this.#reports.get(groupId);
-    if (reports === undefined) return true;
     return (
-      reports.length === topicIds.length && reports.every(({ depth, problems }) => depth === 0 && problems.length === 0)
+      reports?.length === topicIds.length &&
+      reports.every(({ depth, problems }) => depth === 0 && problems.length === 0)
     );
-  }
-
-  /** The reports on a group that the log ends alone have shown to be empty. */
-  #emptyReports({ groupId, topicIds }: StoredQueue): TopicReport[] {
-    const { topics } = this.#context.broker.metadata.image;
-    return topicIds
-      .flatMap((topicId) => topics.get(topicId) ?? [])
-      .map(({ name }) => ({ ...emptyReport(groupId, name), accepted: Number.NaN, failed: Number.NaN }));
   }
 
   #partitionsOf({ topicIds }: StoredQueue): PartitionId[] {
@@ -280,7 +274,14 @@ export class QueueMonitor {
     if (!shard.hasMembers(queue.groupId))
       this.#unattended.observe(queue.groupId, shard.configOf(queue.groupId), partitions);
     for (const { topicName, status } of partitions) {
-      const report = topics.get(topicName) ?? emptyReport(queue.groupId, topicName);
+      const report = topics.get(topicName) ?? {
+        labels: { group: queue.groupId, topic: topicName },
+        depth: 0,
+        oldestAgeMs: 0,
+        accepted: 0,
+        failed: 0,
+        problems: [],
+      };
       topics.set(topicName, report);
       if (status.kind === "ok") {
         report.depth += status.value.depth;
@@ -298,8 +299,4 @@ export class QueueMonitor {
     }
     return [...topics.values()];
   }
-}
-
-function emptyReport(group: string, topic: string): TopicReport {
-  return { labels: { group, topic }, depth: 0, oldestAgeMs: 0, accepted: 0, failed: 0, problems: [] };
 }

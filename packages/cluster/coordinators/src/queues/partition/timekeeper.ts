@@ -54,6 +54,11 @@ export class Timekeeper {
     if (this.#store.bookkeeping.idleSinceMs !== 0) this.#store.record({ idleSinceMs: 0 });
   }
 
+  /** Records since when the partition is idle, ahead of the usual time. The next load could not tell. */
+  noteIdle(now: Instant): void {
+    if (this.#store.bookkeeping.idleSinceMs === 0) this.#store.record({ idleSinceMs: (this.#usedAt ?? now).wallMs });
+  }
+
   /**
    * Stores when a retry backoff began, so that a new leader whose clock is behind does not prolong the backoff.
    * @returns the due time to give the job. If due times are being corrected for a step of the clock, it includes
