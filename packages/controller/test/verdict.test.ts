@@ -126,6 +126,14 @@ describe("a verdict", () => {
   });
 
   test.for([
+    { waitMs: 40, named: [] },
+    { waitMs: 60, named: [2] },
+  ])("allows an only follower the time of a round trip: %j", ({ waitMs, named }) => {
+    const leader = { ...waitsFor({ 1: 0, 2: waitMs }, 15), loopDelay: steady(5), roundTrip: steady(5) };
+    expect(verdictOn({ 1: leader }).suspects.map(({ brokerId }) => brokerId)).toEqual(named);
+  });
+
+  test.for([
     { peerLimit: 7, obstacle: "inconclusive" },
     { peerLimit: 100, obstacle: undefined },
     { peerLimit: undefined, obstacle: undefined },

@@ -85,8 +85,7 @@ function awaitedBrokers(brokers: readonly ObservedBroker[]): Map<NodeId, Wait> {
       (observations?.commitWaits ?? []).map((wait) => ({
         ...wait,
         leader,
-        // A leader that pauses, or whose own network is slow, gets its followers' responses late.
-        baseMs: Math.max(wait.baseMs, observations?.loopDelay?.sustainedMs ?? 0, observations?.roundTrip?.peakMs ?? 0),
+        baseMs: baseOf(wait, leader, observations!),
       })),
     ),
     ({ brokerId }) => brokerId,
@@ -103,6 +102,18 @@ function awaitedBrokers(brokers: readonly ObservedBroker[]): Map<NodeId, Wait> {
     if (worst === undefined) return found;
     found.set(worst.id, worst.wait);
   }
+}
+
+/**
+ * What a leader's commits would take if this replica were healthy. A leader that pauses, or whose own network is slow,
+ * gets its followers' responses late. The measured base of an only follower is the leader's fsync, which includes
+ * neither delay.
+ */
+function baseOf({ brokerId, baseMs }: ReplicaWait, leader: NodeId, own: NodeObservations): number {
+  const [loopMs, tripMs] = [own.loopDelay?.sustainedMs ?? 0, own.roundTrip?.peakMs ?? 0];
+  const others = own.commitWaits.filter((wait) => wait.brokerId !== brokerId);
+  const isOnlyFollower = others.length === 1 && others[0]!.brokerId === leader;
+  return isOnlyFollower ? baseMs + loopMs + tripMs : Math.max(baseMs, loopMs, tripMs);
 }
 
 /** The mean of several leaders' reports, weighted by the seconds that they cover. */
