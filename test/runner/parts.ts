@@ -213,6 +213,8 @@ export const parts: readonly Part[] = [
     name: "gray-failures",
     tier: "system",
     load: "processes",
+    // Two trials saturate two cores. The busiest good node then lacks CPU too, and health names it.
+    weight: 2,
     budgetSeconds: 1700,
     programs: grayFailurePrograms,
     paths: [
@@ -230,6 +232,7 @@ export const parts: readonly Part[] = [
     name: "more-gray-failures",
     tier: "system",
     load: "processes",
+    weight: 2,
     budgetSeconds: 1700,
     programs: moreGrayFailurePrograms,
     paths: ["packages/broker/src/observations/", "packages/controller/src/degraded/", "test/system/gray-failures/"],

@@ -7,7 +7,7 @@
 import type { Load } from "./stage.ts";
 
 export interface Queued {
-  readonly stage: { readonly load: Load };
+  readonly stage: { readonly load: Load; readonly weight?: number };
   readonly seconds: number;
 }
 
@@ -29,7 +29,7 @@ export async function runQueue<Job extends Queued, Result>(
     const running = new Set<Promise<void>>();
     let free = capacity;
     for (const job of pool) {
-      const weight = weights[job.stage.load];
+      const weight = job.stage.weight ?? weights[job.stage.load];
       while (free < weight) await Promise.race(running);
       free -= weight;
       const ended = run(job).then((result) => {

@@ -17,6 +17,8 @@ export interface Stage {
   readonly name: string;
   readonly tier: Tier;
   readonly load: Load;
+  /** Replaces the weight that queue.ts gives each job of this load. With 2, two cores run one job at a time. */
+  readonly weight?: number;
   /** The limit for the summed seconds of the stage's jobs. A stage that exceeds it is named, but does not fail. */
   readonly budgetSeconds: number;
   /** Matches the stage's test files among those of its tier. See `stageOf` for files that match several stages. */
