@@ -242,7 +242,7 @@ export class QueueRegistry {
     for (const group of this.#byGroup.values()) {
       if (freedBytes >= bytes) break;
       // A request that waits for one partition to load still needs the others.
-      if (group.values().some(({ queue }) => queue === undefined)) continue;
+      if ([...group].some(({ queue }) => queue === undefined)) continue;
       for (const entry of group) {
         if (!this.#isDispensable(entry.queue!)) continue;
         freedBytes += entry.queue!.capacity.memory.heapBytes;
