@@ -57,7 +57,7 @@ export class Repair {
     const selects: IsSelected = (record, readMs) =>
       (queue === undefined ? !isForeignCopy(record, reader) : record.header(queueHeaders.cancel) === undefined) &&
       isSelected(replay, retained, record, readMs);
-    this.#scan = new RepairScan(replay, range, selects, queue?.isOrdered ?? true);
+    this.#scan = new RepairScan(replay, range, selects, queue);
     this.#state = saved ?? { id: uuidToText(varve.raw.ports.entropy.bytes(16)), counts: { selected: 0, later: 0 } };
   }
 

@@ -362,3 +362,18 @@ test("a completed job runs again although its expiry time has passed", () =>
     expect(await stage.replay(repair)).toMatchObject({ written: 3 });
     expect(billing.take()).toEqual([0, 1, 2]);
   }));
+
+test("a flow's parent is repaired alone, but not with a child whose old result it would get", () =>
+  onStage(async (stage) => {
+    const queue = stage.varve.queue("mails");
+    const seen: string[] = [];
+    const worker = queue.work({ parent: () => void seen.push("parent"), child: () => void seen.push("child") });
+    await queue.addFlow({ name: "parent", data: { isParent: true }, children: [{ name: "child", data: {} }] });
+    await drained(stage, "mails");
+    const spec = { topic: "mails", to: { group: "mails" } };
+    await expect(stage.replay(spec)).rejects.toThrow("would get its children's old results");
+    expect(await stage.replay({ ...spec, where: "value.isParent" })).toMatchObject({ written: 1 });
+    expect(seen).toEqual(["child", "parent", "parent"]);
+    worker.close();
+    await worker;
+  }));

@@ -3,7 +3,7 @@
 import type { ConsumerRecord, GroupOffset } from "@varve/client";
 import { finishedOffsetsOf, OffsetSet, type RepairCommit } from "@varve/client/tooling";
 import type { Growth } from "@varve/model";
-import { isRedrivenCopy } from "@varve/record";
+import { flowNodeOf, isRedrivenCopy } from "@varve/record";
 import type { Context, ReplayOptions } from "../context.ts";
 import { ReplayError } from "../error.ts";
 import { Hash } from "../hash.ts";
@@ -12,6 +12,7 @@ import { readRange } from "../reader.ts";
 
 /** The most keys and runs of offsets together, which take about 100 bytes each. */
 const defaultSizeMax = 2_000_000;
+const flowProblem = "a repaired parent job would get its children's old results; leave flows out, and add them again";
 
 /** The records that a group has finished, and gets again. */
 export interface RepairCounts {
@@ -48,14 +49,14 @@ export class RepairScan {
   readonly #range: TopicRange;
   readonly #isSelected: IsSelected;
   readonly #found = new Map<number, Found>();
-  readonly #isOrdered: boolean;
+  readonly #queue: { isOrdered: boolean } | undefined;
 
   /**
    * @param isSelected is called for the records in `range`.
-   * @param isOrdered if false, no record has later ones.
+   * @param queue the target, unless that is a group. If it is not ordered, no record has later ones.
    */
-  constructor(context: ScanContext, range: TopicRange, isSelected: IsSelected, isOrdered: boolean) {
-    this.#isOrdered = isOrdered;
+  constructor(context: ScanContext, range: TopicRange, isSelected: IsSelected, queue?: { isOrdered: boolean }) {
+    this.#queue = queue;
     this.#context = context;
     this.#range = range;
     this.#isSelected = isSelected;
@@ -121,8 +122,7 @@ export class RepairScan {
    */
   commits(offsets: readonly GroupOffset[], id: string, hasNewKeys: boolean): RepairCommit[] {
     return offsets.flatMap((offset) => {
-      const found = this.#found.get(offset.partition);
-      if (found === undefined) return [];
+      const found = this.foundIn(offset.partition);
       const before = finishedOffsetsOf(offset);
       const finished = before.without(found.all);
       if (finished.size === before.size) return [];
@@ -138,10 +138,13 @@ export class RepairScan {
   #note(found: Found, record: ConsumerRecord, isSelected: boolean): void {
     const { key, offset, leaderEpoch = 0 } = record;
     found.leaderEpoch = Math.max(found.leaderEpoch, leaderEpoch);
-    const hash = key === null || !this.#isOrdered ? undefined : hashOfKey(key);
+    const hash = key === null || this.#queue?.isOrdered === false ? undefined : hashOfKey(key);
     const isFollowing = hash !== undefined && this.keys.has(hash);
     // A redriven copy is no later record, since it has an old value.
     if (!isSelected && (!isFollowing || isRedrivenCopy(record, this.#range.topicId))) return;
+    const node = isSelected && this.#queue ? flowNodeOf(record) : undefined;
+    if (node?.parent !== undefined && found.all.has(offset - node.index + node.parent))
+      throw new ReplayError("invalid", flowProblem);
     found.all.add(offset, offset + 1);
     if (isSelected) found.selected.add(offset, offset + 1);
     if (isFollowing) return;
