@@ -56,8 +56,11 @@ const plans: Record<string, readonly Step[]> = {
   ],
 };
 
-/** The limits on one user's declarations and on a shard's transactional ids come before the budget of a larger heap. */
-const limitedKinds: readonly Kind[] = [topicBindings, transactionalIds];
+/**
+ * The limits on one user's declarations and on a shard's transactional ids come before the budget of a larger heap.
+ * It would also hold so many queues that loading each after every kill takes an hour.
+ */
+const limitedKinds: readonly Kind[] = [topicBindings, transactionalIds, queues];
 const limitedHeapMebibytes = 128;
 
 interface Filled {
