@@ -315,6 +315,17 @@ test("an anomaly that the options allow does not count", () => {
   expect(check(events, { ...strict, allowed: ["watermark-fell"] }).isValid).toBe(true);
 });
 
+test.for([
+  { isIdempotent: false, movedKey: "k", finds: [] },
+  { isIdempotent: true, movedKey: "k", finds: ["unexpected-read"] },
+  { isIdempotent: false, movedKey: undefined, finds: ["unexpected-read"] },
+])("only a growth may leave a copy in another partition, and only without idempotence: %j", ({ finds, ...rules }) => {
+  const history = withTopic()
+    .topic(2)
+    .send(1, 2, "0:10", { isPlaced: true, ...rules });
+  expect(history.readAll(1, "0:10").readAll(2, "0:10").anomalies()).toEqual(finds);
+});
+
 test("hasHoles allows offset gaps, but not skipping a known value", () => {
   const holes = withTopic().send(1, 1, "0:10 5:11").assign(3, [1]).poll(3, 1, "0:10 5:11").history.events;
   expect(check(holes, { ...strict, hasHoles: true }).isValid).toBe(true);

@@ -70,7 +70,9 @@ function checkDeleted(prepared: Prepared, { key, value, offset, invoked }: ReadV
 
 function mayHold(prepared: Prepared, key: Key, send: SentValue): boolean {
   if (isSameOrSuccessor(prepared, key, send.key)) return true;
-  const isOpen = send.isPlaced === true && send.outcome !== "ok";
+  // Without idempotence, an attempt from before a growth may be stored, although the record was placed again.
+  const mayBeDuplicated = !send.isIdempotent && send.movedKey !== undefined;
+  const isOpen = send.isPlaced === true && (send.outcome !== "ok" || mayBeDuplicated);
   return isOpen && prepared.keys.get(key)?.topic === prepared.keys.get(send.key)?.topic;
 }
 
