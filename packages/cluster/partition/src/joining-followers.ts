@@ -45,8 +45,9 @@ export class JoiningFollowers {
    * Measures the followers' lags, starts the waits for those that stay close, and forgets the unlisted ones.
    * @param ends each follower that replicates outside the ISR, with its end offset. That is undefined if the follower
    * could not join even after catching up.
+   * @param lagThreshold the end offset below which the ISR's rule rejects a follower, however long commits wait for it.
    */
-  update(ends: ReadonlyMap<NodeId, Offset | undefined>, logEnd: Offset): void {
+  update(ends: ReadonlyMap<NodeId, Offset | undefined>, logEnd: Offset, lagThreshold = 0): void {
     for (const [follower, probe] of this.#probes)
       if (ends.get(follower) === undefined || probe === endless) this.forget(follower);
     const nowMs = this.#clock.monotonicMs();
@@ -57,7 +58,7 @@ export class JoiningFollowers {
         const lagMs = nowMs - probe.sinceMs;
         this.#probes.set(follower, { end: logEnd, sinceMs: nowMs, lagMs });
         // A follower whose lag is still shrinking may catch up without holding up any commit.
-        if (lagMs > joinLagMsMax || lagMs < probe.lagMs) continue;
+        if (lagMs > joinLagMsMax || lagMs < probe.lagMs || end < lagThreshold) continue;
         this.awaited.set(
           follower,
           this.#clock.setTimer(2 * lagMs + joinSlackMs, () => this.forget(follower)),

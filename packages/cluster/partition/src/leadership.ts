@@ -379,7 +379,7 @@ export class Leadership {
     const endOf = (node: NodeId) =>
       seated.includes(node) ? securedEnd(this.#reports.get(node)!, this.#config.durability) : undefined;
     this.#joining ??= new JoiningFollowers(clock, () => this.#advanceHighWatermark());
-    this.#joining.update(new Map(outside.map((node) => [node, endOf(node)])), this.#log.logEnd);
+    this.#joining.update(new Map(outside.map((node) => [node, endOf(node)])), this.#log.logEnd, this.#lagThreshold);
     if (outside.length === 0) this.#joining = undefined;
   }
 

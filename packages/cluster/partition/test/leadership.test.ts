@@ -310,7 +310,7 @@ test("the high watermark is the lowest secured end, and unknown until all member
 
 describe("a follower outside the ISR that stays behind", () => {
   /** Follower 3 reaches each log end after one of `lagsMs`, by when follower 2 has the next record too. */
-  function behind(lagsMs: readonly number[], demoted: number[] = []) {
+  function behind(lagsMs: readonly number[], demoted: number[] = [], checksPerLag = 0) {
     const { log, leadership, hear } = led({}, { ...three, inSyncReplicas: [1, 2] });
     const timers: (() => void)[] = [];
     let nowMs = 0;
@@ -323,6 +323,7 @@ describe("a follower outside the ISR that stays behind", () => {
     for (const lagMs of [0, ...lagsMs]) {
       write();
       nowMs += lagMs;
+      for (let check = 0; check < checksPerLag; check++) leadership.checkLag();
       if (hear(3, log.logEnd - 1)) leadership.awaitJoining(clock, [], demoted, []);
     }
     write();
@@ -348,7 +349,8 @@ describe("a follower outside the ISR that stays behind", () => {
     { why: "gains", lagsMs: [300, 200, 100] },
     { why: "is far behind", lagsMs: [4_000, 4_000] },
     { why: "is demoted", lagsMs: [100, 100], demoted: [3] },
-  ])("holds nothing if it $why", ({ lagsMs, demoted }) => {
-    expect(behind(lagsMs, demoted).uncommitted()).toBe(0);
+    { why: "lags by more than replica.lag.time.max.ms", lagsMs: [2_000, 2_000], checksPerLag: 8 },
+  ])("holds nothing if it $why", ({ lagsMs, demoted, checksPerLag }) => {
+    expect(behind(lagsMs, demoted, checksPerLag).uncommitted()).toBe(0);
   });
 });
