@@ -35,6 +35,8 @@ interface Entry extends LoadConditions {
   readonly loading: Promise<LoadedQueue>;
   readonly unload: (reason: unknown) => void;
   queue: LoadedQueue | undefined;
+  /** Whether an early unload is waiting for the queue's last write. */
+  isUnloading?: boolean;
 }
 
 /**
@@ -244,19 +246,22 @@ export class QueueRegistry {
       // A request that waits for one partition to load still needs the others.
       if ([...group].some(({ queue }) => queue === undefined)) continue;
       for (const entry of group) {
-        if (!this.#isDispensable(entry.queue!)) continue;
+        if (!entry.isUnloading && this.#isDispensable(entry.queue!)) this.#unloadEarly(entry).catch(failureOf);
+        else if (!entry.isUnloading) continue;
         freedBytes += entry.queue!.capacity.memory.heapBytes;
-        this.#unloadEarly(entry.queue!, entry.unload).catch(failureOf);
       }
     }
     return freedBytes;
   }
 
   /** Stores since when the queue is idle, for health and for pruning, and then unloads it unless it is in use again. */
-  async #unloadEarly(queue: LoadedQueue, unload: Entry["unload"]): Promise<void> {
+  async #unloadEarly(entry: Entry): Promise<void> {
+    const queue = entry.queue!;
+    entry.isUnloading = true;
     queue.jobs.times.noteIdle(instant(this.#context.broker.clock));
     if (queue.jobs.hasChanges) await queue.commit();
-    if (this.#isDispensable(queue)) unload(new ClusterError("FENCED_STATE_EPOCH", "the queue was idle"));
+    entry.isUnloading = false;
+    if (this.#isDispensable(queue)) entry.unload(new ClusterError("FENCED_STATE_EPOCH", "the queue was idle"));
   }
 
   #isDispensable(queue: LoadedQueue): boolean {
