@@ -13,7 +13,8 @@ const regressions = [49, 74, 147];
 test.for([...seeds, ...regressions])(
   "health names the node that makes acks slow, and no other, seed %i",
   async (seed) => {
-    const { plan, problem } = await runDrawnSlowness(seed);
+    const { plan, wasSlow, problem } = await runDrawnSlowness(seed);
     expect(problem, JSON.stringify(plan)).toBeUndefined();
+    if (seed === 49 || seed === 74) expect(wasSlow, "the seed no longer requires a verdict").toBe(true);
   },
 );

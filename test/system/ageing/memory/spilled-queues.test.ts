@@ -33,6 +33,7 @@ async function expectWithinBudget(cluster: SmallCluster, nodeIds = cluster.nodeI
   expect(cluster.crashes).toEqual([]);
   for (const nodeId of nodeIds) {
     await expect.poll(() => fillOf(cluster, nodeId), patiently).toBeLessThan(1);
+    expect(await fillOf(cluster, nodeId)).toBeGreaterThan(0);
     const { heapUsed, arrayBuffers } = await cluster.memory(nodeId);
     expect(heapUsed).toBeLessThan(0.85 * heapMebibytes * mebibyte);
     expect(heapUsed + arrayBuffers).toBeLessThan(2.5 * heapMebibytes * mebibyte);
