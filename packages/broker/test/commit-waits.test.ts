@@ -55,9 +55,13 @@ test.each([1_000, 6_000])(
 
 test("a replica outside the ISR hides no wait, and is measured only if it is demoted", () => {
   const script = { takesMs: () => [105, 5, 500], inSyncReplicas: [1, 2] };
-  expect(waitsAfter(script)[1]).toMatchObject({ sustainedMs: 100 });
+  expect(waitsAfter(script)[1]).toMatchObject({ sustainedMs: 100, hasOnePeer: true });
   expect(waitsAfter(script)[3]).toBeUndefined();
-  expect(waitsAfter({ ...script, demoted: [3] })[3]).toMatchObject({ sustainedMs: 395, baseMs: 105 });
+  expect(waitsAfter({ ...script, demoted: [3] })[3]).toMatchObject({
+    sustainedMs: 395,
+    baseMs: 105,
+    hasOnePeer: false,
+  });
 });
 
 test("one hiccup counts for nothing, and recurring ones add up", () => {

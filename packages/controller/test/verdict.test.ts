@@ -129,7 +129,8 @@ describe("a verdict", () => {
     { waitMs: 40, named: [] },
     { waitMs: 60, named: [2] },
   ])("allows an only follower the time of a round trip: %j", ({ waitMs, named }) => {
-    const leader = { ...waitsFor({ 1: 0, 2: waitMs }, 15), loopDelay: steady(5), roundTrip: steady(5) };
+    const commitWaits = waitsFor({ 2: waitMs, 3: 0 }, 15).commitWaits.map((wait) => ({ ...wait, hasOnePeer: true }));
+    const leader = { commitWaits, loopDelay: steady(5), roundTrip: steady(5) };
     expect(verdictOn({ 1: leader }).suspects.map(({ brokerId }) => brokerId)).toEqual(named);
   });
 

@@ -32,6 +32,8 @@ export interface ReplicaWait extends RecentLatency {
   readonly baseMs: number;
   /** The number of seconds with samples. */
   readonly seconds: number;
+  /** Whether the rest of the ISR has lately been a single replica. For a follower, that is the leader. */
+  readonly hasOnePeer: boolean;
 }
 
 /** The part of a heartbeat by which the controller compares the brokers. */

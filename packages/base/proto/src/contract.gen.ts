@@ -5244,6 +5244,10 @@ export interface ReplicaWaitInput {
    * The number of seconds with samples.
    */
   seconds?: number | undefined;
+  /**
+   * Whether the rest is a single replica.
+   */
+  hasOnePeer?: boolean | undefined;
 }
 
 /**
@@ -5261,6 +5265,10 @@ export interface ReplicaWait {
    * The number of seconds with samples.
    */
   seconds: number;
+  /**
+   * Whether the rest is a single replica.
+   */
+  hasOnePeer: boolean;
 }
 
 export interface ReportDamageRequestInput {

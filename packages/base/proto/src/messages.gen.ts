@@ -19100,6 +19100,7 @@ ReplicaWait.prototype.sustainedMs = $util.Long ? $util.Long.fromBits(0,0,false) 
 ReplicaWait.prototype.peakMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 ReplicaWait.prototype.baseMs = $util.Long ? $util.Long.fromBits(0,0,false) : 0;
 ReplicaWait.prototype.seconds = 0;
+ReplicaWait.prototype.hasOnePeer = false;
 ReplicaWait.encode = function encode(m, w, q) {
 if (!w)
 w = $Writer.create();
@@ -19117,6 +19118,8 @@ if (m.baseMs != null && Object.hasOwnProperty.call(m, "baseMs"))
 w.uint32(32).int64(m.baseMs);
 if (m.seconds != null && Object.hasOwnProperty.call(m, "seconds"))
 w.uint32(40).uint32(m.seconds);
+if (m.hasOnePeer != null && Object.hasOwnProperty.call(m, "hasOnePeer"))
+w.uint32(48).bool(m.hasOnePeer);
 return w;
 };
 ReplicaWait.decode = function decode(r, l, e, n) {
@@ -19162,6 +19165,10 @@ case 5: {
 m.seconds = r.uint32();
 break;
 }
+case 6: {
+m.hasOnePeer = r.bool();
+break;
+}
 default:
 r.skipType(t & 7, n);
 break;
@@ -19200,6 +19207,7 @@ d.baseMs = o.longs === String ? n.toString() : o.longs === Number ? n.toNumber()
 } else
 d.baseMs = o.longs === String ? "0" : typeof BigInt !== "undefined" && o.longs === BigInt ? BigInt("0") : 0;
 d.seconds = 0;
+d.hasOnePeer = false;
 }
 if (m.brokerId != null && Object.hasOwnProperty.call(m, "brokerId")) {
 d.brokerId = m.brokerId;
@@ -19230,6 +19238,9 @@ d.baseMs = o.longs === String ? $util.Long.prototype.toString.call(m.baseMs) : o
 }
 if (m.seconds != null && Object.hasOwnProperty.call(m, "seconds")) {
 d.seconds = m.seconds;
+}
+if (m.hasOnePeer != null && Object.hasOwnProperty.call(m, "hasOnePeer")) {
+d.hasOnePeer = m.hasOnePeer;
 }
 return d;
 };

@@ -21,13 +21,20 @@ interface Sample {
   readonly tookMs: Map<NodeId, number>;
 }
 
+interface ReplicaWindows {
+  readonly wait: LatencyWindow;
+  readonly base: LatencyWindow;
+  /** When the base last came from several other replicas. */
+  severalPeersAtMs: number;
+}
+
 export class CommitWaits {
   readonly #clock: Clock;
   readonly #isDemoted: (id: NodeId) => boolean;
   readonly #samples = new Map<TimedLeadership, Sample[]>();
   /** The replicas for which an append has been timed since the last tick. */
   readonly #sampled = new Set<NodeId>();
-  readonly #windows = new Map<NodeId, Record<"wait" | "base", LatencyWindow>>();
+  readonly #windows = new Map<NodeId, ReplicaWindows>();
 
   /** @param isDemoted selects the replicas that are measured outside the ISR too. Any other is catching up. */
   constructor(clock: Clock, isDemoted: (id: NodeId) => boolean) {
@@ -47,6 +54,8 @@ export class CommitWaits {
         peakMs: wait.peakMs,
         baseMs: base.meanMs,
         seconds: wait.seconds,
+        // It holds once it is true of half of the window.
+        hasOnePeer: nowMs - windows.severalPeersAtMs > (wait.seconds * 1_000) / 2,
       };
     });
   }
@@ -94,10 +103,15 @@ export class CommitWaits {
       const others = inSyncReplicas.filter((other) => other !== id);
       if (others.length === 0) continue;
       const baseMs = Math.max(...others.map(timeOf));
-      const windows = getOrInsert(this.#windows, id, () => ({ wait: new LatencyWindow(), base: new LatencyWindow() }));
+      const windows = getOrInsert(this.#windows, id, newWindows);
+      if (others.length > 1) windows.severalPeersAtMs = nowMs;
       windows.wait.add(nowMs, Math.max(0, timeOf(id) - baseMs));
       windows.base.add(nowMs, baseMs);
     }
     return nowMs - startedMs < sampleMsMax && measured.some((id) => !tookMs.has(id));
   }
+}
+
+function newWindows(): ReplicaWindows {
+  return { wait: new LatencyWindow(), base: new LatencyWindow(), severalPeersAtMs: Number.NEGATIVE_INFINITY };
 }

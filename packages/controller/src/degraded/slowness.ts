@@ -33,7 +33,7 @@ const resources = {
 };
 type Resource = "cpu" | "disk";
 
-type Wait = Omit<ReplicaWait, "brokerId" | "seconds">;
+type Wait = Omit<ReplicaWait, "brokerId" | "seconds" | "hasOnePeer">;
 
 export interface SlowBroker {
   readonly cause: Resource | "link";
@@ -109,11 +109,9 @@ function awaitedBrokers(brokers: readonly ObservedBroker[]): Map<NodeId, Wait> {
  * gets its followers' responses late. The measured base of an only follower is the leader's fsync, which includes
  * neither delay.
  */
-function baseOf({ brokerId, baseMs }: ReplicaWait, leader: NodeId, own: NodeObservations): number {
+function baseOf({ brokerId, baseMs, hasOnePeer }: ReplicaWait, leader: NodeId, own: NodeObservations): number {
   const [loopMs, tripMs] = [own.loopDelay?.sustainedMs ?? 0, own.roundTrip?.peakMs ?? 0];
-  const others = own.commitWaits.filter((wait) => wait.brokerId !== brokerId);
-  const isOnlyFollower = others.length === 1 && others[0]!.brokerId === leader;
-  return isOnlyFollower ? baseMs + loopMs + tripMs : Math.max(baseMs, loopMs, tripMs);
+  return hasOnePeer && brokerId !== leader ? baseMs + loopMs + tripMs : Math.max(baseMs, loopMs, tripMs);
 }
 
 /** The mean of several leaders' reports, weighted by the seconds that they cover. */

@@ -10123,6 +10123,7 @@ export type ReplicaWait = {
   readonly peakMs: number;
   readonly baseMs: number;
   readonly seconds: number;
+  readonly hasOnePeer: boolean;
 };
 export type ReplicaWaitInput = {
   readonly brokerId?: number | undefined;
@@ -10130,6 +10131,7 @@ export type ReplicaWaitInput = {
   readonly peakMs?: number | undefined;
   readonly baseMs?: number | undefined;
   readonly seconds?: number | undefined;
+  readonly hasOnePeer?: boolean | undefined;
 };
 export function toReplicaWait(message: contract.ReplicaWait, _bounds: Bounds): ReplicaWait {
 return {
@@ -10138,6 +10140,7 @@ return {
   peakMs: toSafeInteger(message.peakMs, "peak_ms"),
   baseMs: toSafeInteger(message.baseMs, "base_ms"),
   seconds: message.seconds,
+  hasOnePeer: message.hasOnePeer,
 };
 }
 export function fromReplicaWait(value: ReplicaWaitInput): contract.ReplicaWaitInput {
@@ -10147,6 +10150,7 @@ return {
   peakMs: value.peakMs,
   baseMs: value.baseMs,
   seconds: value.seconds,
+  hasOnePeer: value.hasOnePeer,
 };
 }
 
