@@ -44,25 +44,32 @@ export function tuneHeapGrowth(): void {
   if (!maySetFlags("heap-growth")) return;
   const v8 = process.getBuiltinModule("node:v8");
   const flags = `${process.execArgv} ${process.env.NODE_OPTIONS}`;
-  setTimeout(() => {
-    if (!/heap.growing.percent/.test(flags)) setFlag("doubleOldGeneration");
-    if (!/semi.space/.test(flags)) limitYoungGrowth(v8);
-  }, delayMs).unref();
+  if (!/heap.growing.percent/.test(flags)) setTimeout(() => setFlag("doubleOldGeneration"), delayMs).unref();
+  if (!/semi.space/.test(flags)) limitYoungGrowth(v8);
 }
 
 function limitYoungGrowth(v8: typeof import("node:v8")): void {
   const allocatedBytes = () => (v8.getHeapStatistics() as { total_allocated_bytes?: number }).total_allocated_bytes;
-  let before = allocatedBytes();
   // Older versions of Node do not count allocation.
-  if (before === undefined) return;
+  if (allocatedBytes() === undefined) return;
   const oldLimitBytes = processMemoryLimits().heapBytes;
+  let bytesPerSecond = Number.POSITIVE_INFINITY;
   let mayGrow = true;
-  repeatInBackground(pollMs, () => {
-    const now = allocatedBytes()!;
+  function adjust(): void {
     const young = v8.getHeapSpaceStatistics().find(({ space_name }) => space_name === "new_space")!;
-    const capacityBytes = young.space_used_size + young.space_available_size;
-    const should = mayGrowYoung(capacityBytes, ((now - before!) * 1_000) / pollMs, oldLimitBytes);
+    const should = mayGrowYoung(young.space_used_size + young.space_available_size, bytesPerSecond, oldLimitBytes);
     if (should !== mayGrow) setFlag(should ? "growYoungGeneration" : "freezeYoungGeneration");
-    [before, mayGrow] = [now, should];
-  });
+    mayGrow = should;
+  }
+  // While a node loads its state, each collection doubles the young generation, so a poll would come too late.
+  const { PerformanceObserver } = process.getBuiltinModule("node:perf_hooks");
+  new PerformanceObserver(() => mayGrow && adjust()).observe({ type: "gc" });
+  setTimeout(() => {
+    let before = allocatedBytes()!;
+    repeatInBackground(pollMs, () => {
+      const now = allocatedBytes()!;
+      [before, bytesPerSecond] = [now, ((now - before) * 1_000) / pollMs];
+      adjust();
+    });
+  }, delayMs).unref();
 }
