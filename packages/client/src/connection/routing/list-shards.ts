@@ -1,7 +1,7 @@
 // Lists what the coordinators on an internal topic hold, page by page from each partition's leader.
 
 import type { Outcome } from "@varve/api";
-import { ClusterError } from "@varve/model";
+import { ClusterError, getOrInsert } from "@varve/model";
 import type { Connection } from "../brokers/connections.ts";
 import type { ClientContext } from "../client-context.ts";
 import { callLeaders, type LeaderCall, type TopicPartition } from "./leader-calls.ts";
@@ -33,12 +33,17 @@ export async function listShards<Item>(
   signal: AbortSignal | undefined,
 ): Promise<readonly Item[]> {
   const partitions = partitionsOf(await describeTopics(context, [listing.topic], "skip", signal));
+  // A retry goes on after these, or a listing that takes longer than one attempt would never end.
+  const listed = new Map<number, Item[]>();
   const operation: LeaderCall<TopicPartition, number, readonly Item[]> = {
     what: listing.what,
     entryOf: ({ partition }) => partition,
     async call(connection, led, within) {
       const outcomes = [];
-      for (const partition of led) outcomes.push(await listShard(connection, listing, partition, within));
+      for (const partition of led) {
+        const items = getOrInsert(listed, partition, () => []);
+        outcomes.push(await listShard(connection, listing, partition, items, within));
+      }
       return outcomes;
     },
   };
@@ -47,13 +52,14 @@ export async function listShards<Item>(
     .sort((a, b) => (listing.idOf(a) < listing.idOf(b) ? -1 : 1));
 }
 
+/** Appends the shard's further items to `items`. */
 async function listShard<Item>(
   connection: Connection,
   listing: ShardListing<Item>,
   partition: number,
+  items: Item[],
   signal: AbortSignal,
 ): Promise<Outcome<readonly Item[]>> {
-  const items: Item[] = [];
   try {
     for (;;) {
       const page = await listing.page(
@@ -62,6 +68,7 @@ async function listShard<Item>(
         items.length === 0 ? "" : listing.idOf(items.at(-1)!),
         signal,
       );
+      signal.throwIfAborted();
       items.push(...page.items);
       if (!page.more || page.items.length === 0) return { kind: "ok", value: items };
     }

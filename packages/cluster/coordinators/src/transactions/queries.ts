@@ -2,6 +2,7 @@
 
 import type { OpenTransaction, TransactionDescription, TransactionPage, TransactionSummary } from "@varve/api";
 import { ClusterError, type TopicId } from "@varve/model";
+import { TopList } from "@varve/runtime";
 import { transactionsPerPageMax } from "./limits.ts";
 import { activeOf, isSameProducer, type TransactionEntry, type Transactions } from "./state.ts";
 
@@ -27,7 +28,9 @@ export function summaryOf(transactionalId: string, entry: TransactionEntry): Tra
 }
 
 export function pageOf({ entries }: Transactions, after: string): TransactionPage {
-  const ids = [...entries.keys()].filter((id) => id > after).sort();
+  const first = new TopList<string>(transactionsPerPageMax + 1, (one, other) => (one < other ? -1 : 1));
+  for (const id of entries.keys()) if (id > after) first.add(id);
+  const ids = first.sorted();
   const transactions = ids.slice(0, transactionsPerPageMax).map((id) => summaryOf(id, entries.get(id)!));
   return { transactions, more: ids.length > transactions.length };
 }
