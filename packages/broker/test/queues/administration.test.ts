@@ -128,3 +128,18 @@ test("a queue without workers or jobs is not polled, until its topic grows", () 
     await rig.sleep(6_000);
     expect(depth()).toBe(2);
   }));
+
+test("many queues with jobs and no workers take turns in being polled", () =>
+  withQueues(async (rig) => {
+    const groups = Array.from({ length: 200 }, (_, at) => `g${at}`);
+    for (const groupId of groups) await rig.acquire({ groupId });
+    await rig.send(["a"]);
+    await rig.sleep(16_000);
+    const status = vi.spyOn(rig.broker.queuePeerApi, "queueStatus");
+    await rig.send(["b"]);
+    await rig.sleep(10_000);
+    expect(status).toHaveBeenCalledTimes(2 * 128);
+    const depths = groups.map((group) => rig.metrics.value("varve_queue_depth", { group, topic: "orders" }));
+    expect(new Set(depths.filter((depth) => depth !== undefined))).toEqual(new Set([2]));
+    expect(new Set(status.mock.calls.map(([groupId]) => groupId)).size).toBe(200);
+  }));

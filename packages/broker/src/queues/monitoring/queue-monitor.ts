@@ -38,6 +38,8 @@ const refreshIntervalMs = 5_000;
 const concurrentGroups = 32;
 /** No further group is polled beside groups with this many partitions, since a poll may have to load them all. */
 const concurrentPartitions = 128;
+/** How many partitions of resting groups one refresh polls. */
+const restingPartitionsMax = 128;
 /**
  * The kinds of queue problem that this monitor reports as health warnings. Unreadable logs, overdue
  * retention and open transactions are reported by the partition's leader or the transaction's
@@ -75,7 +77,8 @@ const workerKinds: readonly QueueProblem["kind"][] = [
 /**
  * Keeps a report on each group that this broker coordinates, for gauges, health and heartbeats. A group
  * is *polled* every few seconds, or *idle* while it is empty and unchanged. Polling loads a queue at its
- * leaders, so polling idle groups would keep every queue in memory.
+ * leaders, so polling idle groups would keep every queue in memory. A group *rests* while it has jobs, but
+ * neither members nor progress. Such groups take turns, or thousands of them would slow the others down.
  */
 export class QueueMonitor {
   readonly #context: QueueContext;
@@ -86,10 +89,12 @@ export class QueueMonitor {
   /** By group id, the latest depth, age and problems of each topic that the group reads. */
   #reports = new Map<string, readonly TopicReport[]>();
   /**
-   * For each group with members, its start offsets and pause setting as of the last refresh. If they
+   * For each group with members or jobs, its start offsets and pause setting as of the last refresh. If they
    * change, the monitor asks the partitions' leaders for the group's status again.
    */
   #fingerprints = new Map<string, string>();
+  /** The number of refreshes for which each resting group has waited for its turn. */
+  #restingFor = new Map<string, number>();
 
   constructor(context: QueueContext, shards: () => readonly QueueShard[], bounds: BoundsCache) {
     this.#context = context;
@@ -207,19 +212,19 @@ export class QueueMonitor {
     const slicer = new TimeSlicer(broker.clock);
     const polled: HostedQueue[] = [];
     const idle: HostedQueue[] = [];
+    const resting: HostedQueue[] = [];
     const watched = new Map<string, PartitionId>();
     const fingerprints = new Map<string, string>();
     for (const shard of this.#shards()) {
       for (const queue of shard.queues()) {
         if (slicer.shouldYield) await slicer.yieldNow();
+        const [hasMembers, wasEmpty] = [shard.hasMembers(queue.groupId), this.#wasEmpty(queue)];
         // A queue whose workers keep it empty can still have problems.
-        const fingerprint = shard.hasMembers(queue.groupId) ? this.#fingerprintOf(shard, queue) : undefined;
+        const fingerprint = hasMembers || !wasEmpty ? this.#fingerprintOf(shard, queue) : undefined;
         if (fingerprint !== undefined) fingerprints.set(queue.groupId, fingerprint);
-        if (
-          (fingerprint !== undefined && fingerprint !== this.#fingerprints.get(queue.groupId)) ||
-          !this.#wasEmpty(queue)
-        ) {
-          polled.push({ shard, queue });
+        const hasChanged = fingerprint !== undefined && fingerprint !== this.#fingerprints.get(queue.groupId);
+        if (hasChanged || !wasEmpty) {
+          (hasChanged || hasMembers ? polled : resting).push({ shard, queue });
           continue;
         }
         idle.push({ shard, queue });
@@ -228,6 +233,8 @@ export class QueueMonitor {
     }
     await this.#bounds.refresh(watched, signal);
     const next = new Map<string, readonly TopicReport[]>();
+    for (const one of this.#takeTurns(resting)) polled.push(one);
+    for (const groupId of this.#restingFor.keys()) next.set(groupId, this.#reports.get(groupId)!);
     for (const { shard, queue } of idle) {
       if (slicer.shouldYield) await slicer.yieldNow();
       const isFinished = (id: PartitionId) =>
@@ -245,7 +252,22 @@ export class QueueMonitor {
     this.#reports = next;
     this.#rates.endPass(broker.clock.monotonicMs(), before);
     this.#fingerprints = fingerprints;
-    this.#unattended.endPass();
+    this.#unattended.endPass(new Set(this.#restingFor.keys()));
+  }
+
+  /** Returns the resting groups that have waited longest for a poll, and notes that the others wait on. */
+  #takeTurns(resting: readonly HostedQueue[]): HostedQueue[] {
+    const waited = this.#restingFor;
+    const waitOf = ({ queue }: HostedQueue) => waited.get(queue.groupId) ?? 0;
+    const due: HostedQueue[] = [];
+    let partitions = 0;
+    this.#restingFor = new Map();
+    for (const one of resting.toSorted((one, other) => waitOf(other) - waitOf(one))) {
+      if (partitions < restingPartitionsMax) due.push(one);
+      else this.#restingFor.set(one.queue.groupId, waitOf(one) + 1);
+      partitions += this.#partitionsOf(one.queue).length;
+    }
+    return due;
   }
 
   #fingerprintOf(shard: QueueShard, queue: StoredQueue): string {

@@ -57,7 +57,9 @@ export class UnattendedQueues {
     }
   }
 
-  endPass(): void {
+  /** @param skipped the groups that this pass has not polled, whose backlogs still stand. */
+  endPass(skipped: ReadonlySet<string>): void {
+    for (const [key, backlog] of this.#current) if (skipped.has(backlog.groupId)) this.#next.set(key, backlog);
     this.#current = this.#next;
     this.#next = new Map();
   }
