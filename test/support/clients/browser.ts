@@ -76,7 +76,9 @@ export class Screen {
   async click(name: string): Promise<void> {
     const scope = await this.#scope();
     const named = { name, exact: true };
-    await scope.getByRole("button", named).or(scope.getByRole("link", named)).first().click();
+    const control = scope.getByRole("button", named).or(scope.getByRole("link", named)).first();
+    // A busy button ignores the press.
+    await control.and(this.page.locator(':not([aria-busy="true"])')).click();
   }
 
   async fill(fields: Readonly<Record<string, string>>): Promise<void> {

@@ -19,13 +19,21 @@ export class ApiError extends Error {
 export const isReachable = new Store(true);
 /** Whether the user must log in again. Set when the node responds with 401. */
 export const needsLogin = new Store(false);
+/** Counts the changes that this page has asked for. Each one reloads every resource. */
+export const changes = new Store(0);
+/** The warnings and failures that no open screen shows. They stay until the user dismisses them. */
+export const alerts = new Store<readonly string[]>([]);
+
+export function addAlerts(texts: readonly string[]): void {
+  if (texts.length > 0) alerts.set([...new Set([...alerts.value, ...texts])]);
+}
 
 /** The timeout of a request that changes something. It exceeds the gateway's longest operation, a diff. */
 const changeMs = 60_000;
 const readMs = 15_000;
 
 /**
- * Sends a request to the node's HTTP API.
+ * Sends a request to the node's HTTP API. Any method but GET counts as a change, whose warnings become alerts.
  * @param path built with `url`, such as `/topics/orders`.
  * @throws {ApiError}
  */
@@ -35,6 +43,19 @@ export async function request<T = void>(
   body?: unknown,
   signal?: AbortSignal,
 ): Promise<T> {
+  if (method === "GET") return send(method, path, body, signal);
+  // A failed change may have taken effect in part.
+  const result = await send<T>(method, path, body, signal).finally(() => changes.set(changes.value + 1));
+  addAlerts((result as { warnings?: string[] } | undefined)?.warnings ?? []);
+  return result;
+}
+
+/** Sends a POST that changes nothing, such as a dry run. @throws {ApiError} */
+export function preview<T>(path: string, body: unknown, signal?: AbortSignal): Promise<T> {
+  return send("POST", path, body, signal, true);
+}
+
+async function send<T>(method: string, path: string, body: unknown, signal?: AbortSignal, isRead = method === "GET") {
   const timeout = AbortSignal.timeout(method === "GET" ? readMs : changeMs);
   let response: Response;
   let text: string;
@@ -47,10 +68,9 @@ export async function request<T = void>(
     text = await response.text();
   } catch {
     if (!signal?.aborted) isReachable.set(false);
-    const advice =
-      method === "GET"
-        ? "Check that the node is running."
-        : "The request may have taken effect. Check before you repeat it.";
+    const advice = isRead
+      ? "Check that the node is running."
+      : "The request may have taken effect. Check before you repeat it.";
     throw new ApiError({ status: 0, code: "NETWORK_EXCEPTION", detail: "the node did not respond", advice });
   }
   isReachable.set(true);

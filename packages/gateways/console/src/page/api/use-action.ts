@@ -1,28 +1,35 @@
 // Tracks a request that the user started.
 
-import { useState } from "preact/hooks";
-import { type Problem, problemOf } from "./request.ts";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { addAlerts, type Problem, problemOf } from "./request.ts";
+
+/** A press within this time of the last one is taken for a double click, even if the button has changed its job. */
+const busyMsMin = 400;
 
 export interface Action {
   readonly isBusy: boolean;
-  /** Why the last run failed. */
+  /** Why the last run failed. If the component is gone by then, the failure becomes an alert. */
   readonly problem: Problem | undefined;
-  /** Runs the action, unless an earlier run is still in progress. */
+  /** Runs the action, unless it is busy. */
   run(work: () => Promise<unknown>): void;
 }
 
 export function useAction(): Action {
-  const [state, setState] = useState<{ isBusy: boolean; problem?: Problem }>({ isBusy: false });
-  return {
-    isBusy: state.isBusy,
-    problem: state.problem,
-    run(work) {
-      if (state.isBusy) return;
-      setState({ isBusy: true });
-      work().then(
-        () => setState({ isBusy: false }),
-        (error) => setState({ isBusy: false, problem: problemOf(error) }),
-      );
-    },
-  };
+  const [isBusy, setBusy] = useState(false);
+  const [problem, setProblem] = useState<Problem>();
+  const status = useRef({ isBusy: false, isGone: false }).current;
+  useEffect(() => () => void (status.isGone = true), []);
+  function fail(error: unknown): void {
+    const failure = problemOf(error);
+    if (status.isGone) addAlerts([`${failure.detail}. ${failure.advice}`]);
+    else setProblem(failure);
+  }
+  function run(work: () => Promise<unknown>): void {
+    if (status.isBusy) return;
+    setBusy((status.isBusy = true));
+    setProblem(undefined);
+    const pause = new Promise((resolve) => setTimeout(resolve, busyMsMin));
+    void Promise.all([work().catch(fail), pause]).then(() => setBusy((status.isBusy = false)));
+  }
+  return { isBusy, problem, run };
 }

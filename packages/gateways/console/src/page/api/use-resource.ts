@@ -1,7 +1,8 @@
 // Loads a resource of the API, and polls it while the page is visible.
 
 import { useEffect, useState } from "preact/hooks";
-import { isTransient, type Problem, problemOf, request } from "./request.ts";
+import { useStore } from "../store.ts";
+import { changes, isTransient, type Problem, problemOf, request } from "./request.ts";
 
 export interface Resource<T> {
   /** The last response. It is kept while a transient problem lasts. */
@@ -20,12 +21,13 @@ export const pollMs = 2_000;
 export const slowPollMs = 5_000;
 
 /**
- * Loads an API path, and polls it every `intervalMs`. Transient failures are retried even without `intervalMs`. A
- * denial is not retried, because each is audited. Nothing is loaded without a `path`.
+ * Loads an API path, again after each change, and every `intervalMs`. Transient failures are retried even without
+ * `intervalMs`. A denial is not retried, because each is audited. Nothing is loaded without a `path`.
  */
 export function useResource<T>(path: string | undefined, intervalMs?: number): Resource<T> {
   const [loaded, setLoaded] = useState<Loaded<T>>({ path });
   const [version, setVersion] = useState(0);
+  const changeCount = useStore(changes);
   useEffect(() => {
     if (path === undefined) return;
     const controller = new AbortController();
@@ -56,7 +58,7 @@ export function useResource<T>(path: string | undefined, intervalMs?: number): R
       controller.abort();
       clearTimeout(timer);
     };
-  }, [path, intervalMs, version]);
+  }, [path, intervalMs, version, changeCount]);
   const { data, problem } = loaded.path === path ? loaded : { data: undefined, problem: undefined };
   return { data, problem, reload: () => setVersion((last) => last + 1) };
 }

@@ -3,7 +3,7 @@
 
 import type { PermissionCheck, PermissionResult, Session } from "@varve/rest-api";
 import { useEffect } from "preact/hooks";
-import { request } from "../api/request.ts";
+import { preview } from "../api/request.ts";
 import { Store, useStore } from "../store.ts";
 
 /**
@@ -87,7 +87,7 @@ async function sendBatch(): Promise<void> {
       resourceType,
       resourceName,
     }));
-    const response = await request<{ results: PermissionResult[] }>("POST", "/session/permissions", { checks }).catch(
+    const response = await preview<{ results: PermissionResult[] }>("/session/permissions", { checks }).catch(
       () => undefined,
     );
     if (response === undefined || currentSession.value?.user !== user) return;

@@ -72,9 +72,12 @@ export function Notice({ tone, children }: { tone: "good" | "info" | "warn" | "b
   );
 }
 
-export function Notes({ notes }: { notes: readonly string[] }) {
+/** Says that a confirmed plan was not applied; see `Planned.hasChanged`. */
+export const planChanged = <Notice tone="bad">The plan has changed, so nothing was applied. Check it again.</Notice>;
+
+export function Notes({ notes, tone = "info" }: { notes: readonly string[]; tone?: "info" | "warn" | "bad" }) {
   return notes.map((note) => (
-    <Notice key={note} tone="info">
+    <Notice key={note} tone={tone}>
       <Prose text={note} />
     </Notice>
   ));

@@ -1,7 +1,9 @@
-// A short confirmation in the corner of the page.
+// A short confirmation in the corner of the page, and the alerts that stay until they are dismissed.
 
 import { useLayoutEffect, useRef } from "preact/hooks";
+import { alerts } from "../api/request.ts";
 import { Store, useStore } from "../store.ts";
+import { Notes } from "./states.tsx";
 
 const shownMs = 5_000;
 const toast = new Store<{ text: string; code: string | undefined } | undefined>(undefined);
@@ -24,10 +26,21 @@ export function Toast() {
       element.hidePopover();
     };
   }, [current]);
+  const texts = useStore(alerts);
   return (
-    <div ref={box} class="toast" popover="manual" role="status">
-      {current?.text}
-      {current?.code && <code>{current.code}</code>}
-    </div>
+    <>
+      <div ref={box} class="toast" popover="manual" role="status">
+        {current?.text}
+        {current?.code && <code>{current.code}</code>}
+      </div>
+      {texts.length > 0 && (
+        <div class="alerts stack" role="alert">
+          <Notes notes={texts} tone="warn" />
+          <button type="button" onClick={() => alerts.set([])}>
+            Dismiss
+          </button>
+        </div>
+      )}
+    </>
   );
 }

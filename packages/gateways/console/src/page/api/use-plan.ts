@@ -1,0 +1,36 @@
+// Previews an action, and then applies exactly that preview.
+
+import { useState } from "preact/hooks";
+
+export interface PlanSteps<Plan> {
+  /** What the user has entered. A change discards the plan. */
+  readonly inputs: unknown;
+  /** Makes a plan. With `shown`, it finds out what that plan would do now. */
+  preview(shown?: Plan): Promise<Plan>;
+  /** The part of a plan that must not change before it is applied. Omit it if the server applies the plan itself. */
+  effectOf?(plan: Plan): unknown;
+  apply(plan: Plan): Promise<unknown>;
+}
+
+export interface Planned<Plan> {
+  readonly plan: Plan | undefined;
+  /** Whether `plan` has replaced the one that the user confirmed. */
+  readonly hasChanged: boolean;
+  show(plan: Plan): void;
+  /** Applies the plan on screen. If there is none, or it is out of date, shows a new one and returns "stay". */
+  submit(): Promise<"stay" | undefined>;
+}
+
+export function usePlan<Plan>({ inputs, preview, effectOf, apply }: PlanSteps<Plan>): Planned<Plan> {
+  const key = JSON.stringify(inputs);
+  const [shown, setShown] = useState<{ key: string; plan: Plan; hasChanged: boolean }>();
+  const { plan, hasChanged = false } = shown?.key === key ? shown : {};
+  async function submit(): Promise<"stay" | undefined> {
+    const latest = plan === undefined || effectOf !== undefined ? await preview(plan) : plan;
+    if (plan !== undefined && JSON.stringify(effectOf?.(latest)) === JSON.stringify(effectOf?.(plan)))
+      return void (await apply(plan));
+    setShown({ key, plan: latest, hasChanged: plan !== undefined });
+    return "stay";
+  }
+  return { plan, hasChanged, show: (next) => setShown({ key, plan: next, hasChanged: false }), submit };
+}
