@@ -19,6 +19,7 @@ const summary = {
   deadLetterTopic: nullable(text()),
   ...figures,
   isPaused: boolean(),
+  hasNamedJobs: boolean("Whether it is a queue object's, which dead-letters a job without the header varve.job.name."),
   deadLetters: nullable(integer("Dead letters that are neither redriven nor discarded. Null if unknown.")),
   isDeadLettersExact: boolean("If false, deadLetters is an upper bound."),
   problemCount: integer("How many problems hold up its jobs."),

@@ -35,6 +35,11 @@ export interface CancelOptions extends DeadLetterOptions {
   readonly force?: boolean | undefined;
 }
 
+export interface RetryJobOptions extends DeadLetterOptions {
+  /** Only ends a delay or a backoff, and leaves a job that has been dead-lettered meanwhile. */
+  readonly onlyDelayed?: boolean | undefined;
+}
+
 /** What a job's `cancel`, `retry` or `discard` did. "promoted" means that a delayed job is now due. */
 export type JobChange =
   | { readonly changed: true; readonly outcome: "cancelled" | "promoted" | "redriven" | "discarded" }
@@ -98,13 +103,13 @@ export async function retryJob(
   context: ClientContext,
   groupId: string,
   target: JobTarget,
-  options: DeadLetterOptions = {},
+  options: RetryJobOptions = {},
 ): Promise<JobChange> {
-  const { signal } = options;
+  const { signal, onlyDelayed } = options;
   const outcome = await change(context, groupId, target, "promote", signal);
   if (outcome === "changed") return { changed: true, outcome: "promoted" };
   const found = outcome === "finished" ? await findLetters(context, groupId, target, options) : undefined;
-  if (found === undefined) return { changed: false, outcome };
+  if (found === undefined || onlyDelayed) return { changed: false, outcome: found ? "dead-lettered" : outcome };
   // Discarded first, so that no interruption leaves a copy for a later redrive.
   if (found.copies.length > 0) await discard(context, found.owner, { letters: found.copies, signal });
   const { redriven } = await redrive(context, found.owner, { letters: [found.newest], signal });

@@ -23,6 +23,7 @@ import {
   findLetter,
   type JobChange,
   type JobTarget,
+  type RetryJobOptions,
   retryJob,
 } from "./job-actions.ts";
 import type { JobLookups } from "./job-lookups.ts";
@@ -235,7 +236,7 @@ export class JobHandle<Result = unknown> {
    * Makes the job due now if it is delayed or in retry backoff. If it is dead-lettered, puts it back
    * into its queue.
    */
-  async retry(options: DeadLetterOptions = {}): Promise<JobChange> {
+  async retry(options: RetryJobOptions = {}): Promise<JobChange> {
     return this.#change(retryJob, options);
   }
 

@@ -38,10 +38,11 @@ const jobFields = {
 };
 const job = { ...object({}, jobFields), examples: [{ id: "welcome-ada" }] };
 const force = boolean("Also cancels a running job, whose worker loses the lock.");
+const onlyDelayed = boolean("Leaves a job that has been dead-lettered meanwhile.");
 const changed = { tags, params: queueParams, response: responses({ 200: jobChangeSchema }) };
 const letterActions = [
-  ["retry", "Make a delayed job due now, or redrive its dead letter"],
-  ["discard", "Settle a job's dead letter without running it again"],
+  ["retry", "Make a delayed job due now, or redrive its dead letter", { onlyDelayed }],
+  ["discard", "Settle a job's dead letter without running it again", {}],
 ] as const;
 
 export function oneJobRoutes(app: App, { memory }: AppContext): void {
@@ -112,13 +113,15 @@ export function oneJobRoutes(app: App, { memory }: AppContext): void {
     },
   );
 
-  for (const [action, summary] of letterActions) {
+  for (const [action, summary, fields] of letterActions) {
+    const body = { ...object({}, { ...jobFields, ...fields }), examples: job.examples };
     app.post(
       `/v1/queues/:queue/job/${action}`,
-      { schema: { operationId: `${action}Job`, summary, body: job, ...changed } },
+      { schema: { operationId: `${action}Job`, summary, body, ...changed } },
       async ({ caller, params, body }) => {
         const handle = (await caller.client()).job(params.queue, refOf(body));
-        return slots.run(caller, (signal) => handle[action]({ deadLetterTopic: body.deadLetterTopic, signal }));
+        const { id, topic, partition, offset, ...options } = body;
+        return slots.run(caller, (signal) => handle[action]({ ...options, signal }));
       },
     );
   }

@@ -1,6 +1,7 @@
 // Previews an action, and then applies exactly that preview.
 
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
+import { type Problem, problemOf } from "./request.ts";
 
 export interface PlanSteps<Plan> {
   /** What the user has entered. A change discards the plan. */
@@ -33,4 +34,20 @@ export function usePlan<Plan>({ inputs, preview, effectOf, apply }: PlanSteps<Pl
     return "stay";
   }
   return { plan, hasChanged, show: (next) => setShown({ key, plan: next, hasChanged: false }), submit };
+}
+
+/** Like `usePlan`, for an action that needs no input first. `problem` says why there is no plan. */
+export function usePlanAtOnce<Plan>(steps: PlanSteps<Plan>): Planned<Plan> & { problem: Problem | undefined } {
+  const planned = usePlan(steps);
+  const [problem, setProblem] = useState<Problem>();
+  useEffect(() => {
+    let isCurrent = true;
+    setProblem(undefined);
+    steps.preview().then(
+      (plan) => isCurrent && planned.show(plan),
+      (error) => isCurrent && setProblem(problemOf(error)),
+    );
+    return () => void (isCurrent = false);
+  }, [JSON.stringify(steps.inputs)]);
+  return { ...planned, problem };
 }

@@ -23,7 +23,7 @@ export function useGroupLetters(id: string, named: string | undefined) {
     topic && url`/queues/${id}/dead-letters/count?deadLetterTopic=${topic}`,
     slowPollMs,
   );
-  return { topic, search, total: count.data?.count ?? null, reload: count.reload };
+  return { topic, search, total: count.data?.count ?? null };
 }
 
 interface Props {
@@ -32,7 +32,7 @@ interface Props {
   readonly letters: ReturnType<typeof useGroupLetters>;
 }
 
-export function GroupDeadLetters({ id, topics, letters: { topic, search, total, reload } }: Props) {
+export function GroupDeadLetters({ id, topics, letters: { topic, search, total } }: Props) {
   return (
     <Loaded resource={search}>
       {() => (
@@ -45,11 +45,7 @@ export function GroupDeadLetters({ id, topics, letters: { topic, search, total, 
               </Empty>
             </Card>
           ) : (
-            <DeadLetters
-              owner={{ kind: "group", groupId: id, deadLetterTopic: topic, topics }}
-              total={total}
-              onChanged={reload}
-            />
+            <DeadLetters owner={{ kind: "group", groupId: id, deadLetterTopic: topic, topics }} total={total} />
           )}
         </>
       )}

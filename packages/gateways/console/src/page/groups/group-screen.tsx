@@ -36,7 +36,7 @@ export function GroupScreen({ id }: { id: string }) {
   const topics = [...new Set(lag.data?.partitions.map(({ topic }) => topic))];
   const pipeline = group.data?.pipeline;
   const deletion = pipeline
-    ? `Its committed offsets are deleted, but its state stays in ${id}.changelog, so the pipeline does not start over. To do that, run varve group rebuild.`
+    ? `Its committed offsets are deleted, but its state stays in ${id}.changelog, so the pipeline does not start over.`
     : "Its committed offsets are deleted.";
   return (
     <>
@@ -58,15 +58,7 @@ export function GroupScreen({ id }: { id: string }) {
             <DeleteButton kind="group" name={id} effect={deletion} />
             <Permitted needs={[["read", "group", id]]}>
               <DialogButton label="Reset offsets" class={pipeline ? "" : "primary"}>
-                {(close) => (
-                  <ResetOffsets
-                    id={id}
-                    topics={topics}
-                    hasState={pipeline !== undefined}
-                    onApplied={() => [lag.reload(), group.reload()]}
-                    onClose={close}
-                  />
-                )}
+                {(close) => <ResetOffsets id={id} topics={topics} hasState={pipeline !== undefined} onClose={close} />}
               </DialogButton>
             </Permitted>
           </>

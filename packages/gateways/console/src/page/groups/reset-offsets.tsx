@@ -1,16 +1,16 @@
 // The dialog that previews a seek, and then commits exactly the previewed offsets.
 
 import type { SeekResult } from "@varve/rest-api";
-import { useState } from "preact/hooks";
-import { request } from "../api/request.ts";
+import { preview, request } from "../api/request.ts";
 import { url } from "../api/url.ts";
+import { usePlan } from "../api/use-plan.ts";
 import { positionHint } from "../messages/search-form.tsx";
 import { cliPosition } from "../text/cli.ts";
 import { plural } from "../text/format.ts";
 import { Segmented, SelectField, TextField, useFields } from "../ui/controls.tsx";
 import { FormDialog } from "../ui/dialog.tsx";
 import { Card } from "../ui/page.tsx";
-import { Empty, Notes, Notice } from "../ui/states.tsx";
+import { Empty, Notes, Notice, planChanged } from "../ui/states.tsx";
 import { column, numberColumn, Table } from "../ui/table.tsx";
 import { withZone } from "../ui/time.tsx";
 import { showToast } from "../ui/toast.tsx";
@@ -32,19 +32,15 @@ export function ResetOffsets({
   id,
   topics,
   hasState,
-  onApplied,
   onClose,
 }: {
   id: string;
   topics: readonly string[];
   /** Whether the group is a pipeline with state. */
   hasState: boolean;
-  onApplied(): void;
   onClose(): void;
 }) {
   const [fields, bind] = useFields({ to: "", topic: "", mode: modes[0] });
-  const [previewed, setPreviewed] = useState<{ fields: object; seek: SeekResult }>();
-  const seek = previewed?.fields === fields ? previewed.seek : undefined;
   const path = url`/groups/${id}/seek`;
   const to = withZone(fields.to.trim());
   const isHandled = fields.mode === "Handled since";
@@ -52,26 +48,24 @@ export function ResetOffsets({
   const skipUnread = fields.mode === "Skip ahead";
   const position = { to: cliPosition(to), "skip-unread": skipUnread };
   const target = isUndo ? { undo: true } : isHandled ? { "handled-at": to } : position;
-  const submit = async () => {
-    if (seek === undefined) {
-      setPreviewed({
-        fields,
-        seek: await request<SeekResult>("POST", path, {
-          to: isUndo ? { undo: true } : isHandled ? { handledAt: to } : to,
-          skipUnread,
-          topics: fields.topic ? [fields.topic] : undefined,
-          dryRun: true,
-        }),
-      });
-      return "stay";
-    }
-    await request("POST", path, {
-      to: { offsets: seek.partitions.map(({ topic, partition, offset }) => ({ topic, partition, offset })) },
-    });
-    showToast(`Reset ${plural(seek.partitions.length, "offset")}`);
-    onApplied();
-    return undefined;
+  const exactly = ({ partitions }: SeekResult) => ({
+    to: { offsets: partitions.map(({ topic, partition, offset }) => ({ topic, partition, offset })) },
+  });
+  const asked = {
+    to: isUndo ? { undo: true } : isHandled ? { handledAt: to } : to,
+    skipUnread,
+    topics: fields.topic ? [fields.topic] : undefined,
   };
+  const planned = usePlan<SeekResult>({
+    inputs: asked,
+    preview: (shown) => preview(path, { ...(shown ? exactly(shown) : asked), dryRun: true }),
+    effectOf: ({ partitions }) => partitions.map(({ committed, offset }) => [committed, offset]),
+    async apply(shown) {
+      await request("POST", path, exactly(shown));
+      showToast(`Reset ${plural(shown.partitions.length, "offset")}`);
+    },
+  });
+  const seek = planned.plan;
   return (
     <FormDialog
       title={`Reset offsets of ${id}`}
@@ -83,14 +77,13 @@ export function ResetOffsets({
         args: [id],
         flags: { ...target, topic: fields.topic, yes: seek !== undefined },
       })}
-      onSubmit={submit}
+      onSubmit={planned.submit}
       onClose={onClose}
     >
       {hasState && (
         <Notice tone="warn">
           A reset leaves this pipeline's state as it is, so it cannot move back. After a move ahead, the skipped records
-          are missing from its results. To compute the state again, run <code>varve group rebuild</code>, or call{" "}
-          <code>rebuildState</code>.
+          are missing from its results. Only the command line and the SDK can rebuild the state.
         </Notice>
       )}
       <Segmented label="Kind of reset" options={modes} {...bind("mode")} />
@@ -105,12 +98,13 @@ export function ResetOffsets({
         )}
         <SelectField label="Topic" options={topics} {...bind("topic")} />
       </div>
+      {planned.hasChanged && planChanged}
       {seek && (
         <Card>
           <Table columns={columns} rows={seek.partitions} empty={<Empty title="No offsets to reset" />} />
         </Card>
       )}
-      <Notes notes={seek?.warnings ?? []} />
+      <Notes notes={seek?.warnings ?? []} tone="warn" />
       {seek && seek.memberCount > 0 && (
         <Notice tone="warn">The group has {plural(seek.memberCount, "member")}. Stop its consumers first.</Notice>
       )}

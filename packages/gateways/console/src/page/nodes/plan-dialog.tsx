@@ -1,13 +1,14 @@
 // Previews a balance or a decommission, and starts it.
 
 import type { BalancePreview, BalanceStatus } from "@varve/rest-api";
-import { useEffect, useState } from "preact/hooks";
-import { type Problem, problemOf, request } from "../api/request.ts";
+import { useState } from "preact/hooks";
+import { preview, request } from "../api/request.ts";
+import { usePlanAtOnce } from "../api/use-plan.ts";
 import { byteRateText } from "../text/byte-rate.ts";
 import { bytes, count, plural } from "../text/format.ts";
 import { TextField, useFields } from "../ui/controls.tsx";
 import { FormDialog } from "../ui/dialog.tsx";
-import { Loading, Notice, ProblemNotice } from "../ui/states.tsx";
+import { Loading, Notice, ProblemNotice, planChanged } from "../ui/states.tsx";
 import { type Column, column, numberColumn, Table } from "../ui/table.tsx";
 import { parseThrottle, ThrottleField } from "./balance-progress.tsx";
 
@@ -29,7 +30,12 @@ export function PlanDialog({ leaving, hasDomains, running, onClose }: PlanProps)
   const [allowSharedRacks, setAllowSharedRacks] = useState(false);
   const isBalance = leaving === undefined;
   const goal = isBalance ? {} : { decommission: [leaving], allowSharedRacks };
-  const { plan, problem } = usePreview(goal);
+  const { plan, problem, hasChanged, submit } = usePlanAtOnce<BalancePreview>({
+    inputs: goal,
+    preview: () => preview("/cluster/balance", { ...goal, dryRun: true }),
+    effectOf: ({ changes }) => changes.map(({ topic, partition, after }) => [topic, partition, after]),
+    apply: () => request("POST", "/cluster/balance", { ...goal, throttleBytesPerSecond: parseThrottle(throttle) }),
+  });
   const hasWork = plan !== undefined && (!isBalance || plan.moves + plan.leaderChanges > 0);
   const command = () => {
     // Without the flag, the rate of a running plan would stay.
@@ -47,9 +53,9 @@ export function PlanDialog({ leaving, hasDomains, running, onClose }: PlanProps)
       title={isBalance ? "Balance the cluster" : `Decommission node ${leaving}?`}
       submitLabel={isBalance ? "Start" : "Decommission"}
       isDestructive={!isBalance}
-      isDisabled={!hasWork || (!isBalance && typed !== `${leaving}`)}
+      isDisabled={!hasWork || (!isBalance && typed.trim() !== `${leaving}`)}
       command={command}
-      onSubmit={() => request("POST", "/cluster/balance", { ...goal, throttleBytesPerSecond: parseThrottle(throttle) })}
+      onSubmit={submit}
       onClose={onClose}
     >
       <p>
@@ -59,6 +65,7 @@ export function PlanDialog({ leaving, hasDomains, running, onClose }: PlanProps)
       </p>
       {plan === undefined && problem === undefined && <Loading />}
       <ProblemNotice problem={problem} />
+      {hasChanged && planChanged}
       {plan && (hasWork ? <Preview plan={plan} /> : <Notice tone="good">The cluster is balanced.</Notice>)}
       {hasDomains && (allowSharedRacks || problem?.code === "INVALID_REPLICA_ASSIGNMENT") && (
         <label class="check">
@@ -75,20 +82,6 @@ export function PlanDialog({ leaving, hasDomains, running, onClose }: PlanProps)
       {hasWork && !isBalance && <TextField label="Type the node's id to confirm" {...bind("typed")} />}
     </FormDialog>
   );
-}
-
-function usePreview(goal: object): { plan?: BalancePreview; problem?: Problem } {
-  const [result, setResult] = useState({});
-  useEffect(() => {
-    const controller = new AbortController();
-    setResult({});
-    request<BalancePreview>("POST", "/cluster/balance", { ...goal, dryRun: true }, controller.signal).then(
-      (plan) => controller.signal.aborted || setResult({ plan }),
-      (error) => controller.signal.aborted || setResult({ problem: problemOf(error) }),
-    );
-    return () => controller.abort();
-  }, [JSON.stringify(goal)]);
-  return result;
 }
 
 type Broker = BalancePreview["brokers"][number];

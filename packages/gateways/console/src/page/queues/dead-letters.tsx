@@ -1,25 +1,24 @@
 // The dead letters of a queue or a consumer group, and the dialog that retries or discards them all.
 
 import type { Discard, Redrive } from "@varve/rest-api";
-import { useEffect, useState } from "preact/hooks";
-import { request } from "../api/request.ts";
+import { preview, request } from "../api/request.ts";
 import { url, withQuery } from "../api/url.ts";
-import { useAction } from "../api/use-action.ts";
+import { usePlanAtOnce } from "../api/use-plan.ts";
 import { Permitted } from "../shell/permitted.tsx";
 import { plural } from "../text/format.ts";
 import { DialogButton, FormDialog } from "../ui/dialog.tsx";
-import { Loading, Notice, ProblemNotice } from "../ui/states.tsx";
+import { Loading, Notice, ProblemNotice, planChanged } from "../ui/states.tsx";
 import { showToast } from "../ui/toast.tsx";
 import { JobList } from "./job-list.tsx";
 import { discardNeeds, type JobOwner, redriveNeeds, topicOption } from "./job-owner.ts";
 import { LetterErrors } from "./letter-errors.tsx";
 
-interface OwnerProps {
+interface DialogProps {
   readonly owner: JobOwner;
-  onChanged(): void;
+  onClose(): void;
 }
 
-export function DeadLetters({ owner, total, onChanged }: OwnerProps & { total: number | null }) {
+export function DeadLetters({ owner, total }: { owner: JobOwner; total: number | null }) {
   const topic = owner.deadLetterTopic!;
   return (
     <JobList
@@ -32,52 +31,62 @@ export function DeadLetters({ owner, total, onChanged }: OwnerProps & { total: n
           Failures in <a href={url`#/topics/${topic}`}>{topic}</a> that are neither retried nor discarded.
         </>
       }
-      actions={(reload, isEmpty) => (
+      actions={(isEmpty) => (
         <>
           <Permitted needs={discardNeeds(owner)}>
             <DialogButton label="Discard all" isDisabled={isEmpty}>
-              {(close) => <DiscardAll owner={owner} onChanged={reload} onClose={close} />}
+              {(close) => <DiscardAll owner={owner} onClose={close} />}
             </DialogButton>
           </Permitted>
           <Permitted needs={redriveNeeds(owner, owner.topics)}>
             <DialogButton label="Retry all" isDisabled={isEmpty}>
-              {(close) => <RetryAll owner={owner} onChanged={reload} onClose={close} />}
+              {(close) => <RetryAll owner={owner} onClose={close} />}
             </DialogButton>
           </Permitted>
         </>
       )}
-      summary={(reload) => (total ?? 0) > 1 && <LetterErrors owner={owner} total={total} onChanged={reload} />}
-      onChanged={onChanged}
+      summary={(total ?? 0) > 1 && <LetterErrors owner={owner} />}
     />
   );
 }
 
 /**
- * Counts the dead letters that an action would affect, with a dry run. `apply` takes a limit, so that the action
- * does not reach dead letters that arrived later.
+ * Counts the dead letters that an action would affect, and then applies it to that many, so that it does not reach
+ * those that arrived later.
  */
-function usePlan<Result>({ owner, onChanged }: OwnerProps, action: string, options: object) {
-  const send = (more: object) =>
-    request<Result>("POST", url`/queues/${owner.groupId}/${action}`, {
-      ...options,
-      ...more,
-      deadLetterTopic: topicOption(owner),
-    });
-  const [plan, setPlan] = useState<Result>();
-  const counting = useAction();
-  useEffect(() => counting.run(async () => setPlan(await send({ dryRun: true }))), []);
-  const state = counting.problem ? <ProblemNotice problem={counting.problem} /> : plan === undefined && <Loading />;
-  return { plan, state, apply: (more: { limit: number; skipOrphans?: boolean }) => send(more).finally(onChanged) };
+function useLetterPlan<Result extends { more: boolean }>(
+  owner: JobOwner,
+  [action, verb]: readonly [action: string, verb: string],
+  options: object,
+  countOf: (result: Result) => number,
+) {
+  const path = url`/queues/${owner.groupId}/${action}`;
+  const bodyOf = (shown?: Result) => ({
+    ...options,
+    limit: shown && countOf(shown),
+    deadLetterTopic: topicOption(owner),
+  });
+  const { plan, problem, hasChanged, submit } = usePlanAtOnce<Result>({
+    inputs: path,
+    preview: (shown) => preview(path, { ...bodyOf(shown), dryRun: true }),
+    effectOf: countOf,
+    async apply(shown) {
+      const result = await request<Result>("POST", path, bodyOf(shown));
+      showToast(`${verb} ${plural(countOf(result), "job")}${result.more ? "; more are left" : ""}`);
+    },
+  });
+  const state = problem ? <ProblemNotice problem={problem} /> : plan ? hasChanged && planChanged : <Loading />;
+  return { plan, state, submit };
 }
 
-function RetryAll({ onClose, ...props }: OwnerProps & { onClose(): void }) {
-  const { owner } = props;
-  const { plan, state, apply } = usePlan<Redrive>(props, "redrive", { skipOrphans: true });
+function RetryAll({ owner, onClose }: DialogProps) {
+  const { plan, state, submit } = useLetterPlan<Redrive>(
+    owner,
+    ["redrive", "Retried"],
+    { skipOrphans: true },
+    ({ redriven }) => redriven,
+  );
   const skipOrphans = plan !== undefined && plan.orphans > 0;
-  const retry = async () => {
-    const { redriven, more } = await apply({ limit: plan!.redriven, skipOrphans });
-    showToast(`Retried ${plural(redriven, "job")}${more && plan!.more ? "; more are left" : ""}`);
-  };
   const flags = { "dead-letter-topic": topicOption(owner), "skip-orphans": skipOrphans, yes: true };
   return (
     <FormDialog
@@ -85,7 +94,7 @@ function RetryAll({ onClose, ...props }: OwnerProps & { onClose(): void }) {
       submitLabel={plan ? `Retry ${plural(plan.redriven, "job")}` : "Retry"}
       isDisabled={!plan?.redriven}
       command={() => ({ path: "queue redrive", args: [owner.groupId], flags })}
-      onSubmit={retry}
+      onSubmit={submit}
       onClose={onClose}
     >
       <p>
@@ -107,13 +116,13 @@ function RetryAll({ onClose, ...props }: OwnerProps & { onClose(): void }) {
   );
 }
 
-function DiscardAll({ onClose, ...props }: OwnerProps & { onClose(): void }) {
-  const { owner } = props;
-  const { plan, state, apply } = usePlan<Discard>(props, "discard", { all: true });
-  const discard = async () => {
-    const { discarded, more } = await apply({ limit: plan!.discarded });
-    showToast(`Discarded ${plural(discarded, "job")}${more && plan!.more ? "; more are left" : ""}`);
-  };
+function DiscardAll({ owner, onClose }: DialogProps) {
+  const { plan, state, submit } = useLetterPlan<Discard>(
+    owner,
+    ["discard", "Discarded"],
+    { all: true },
+    ({ discarded }) => discarded,
+  );
   const flags = { "dead-letter-topic": topicOption(owner), yes: true };
   return (
     <FormDialog
@@ -122,7 +131,7 @@ function DiscardAll({ onClose, ...props }: OwnerProps & { onClose(): void }) {
       isDestructive
       isDisabled={!plan?.discarded}
       command={() => ({ path: "queue discard", args: [owner.groupId], flags })}
-      onSubmit={discard}
+      onSubmit={submit}
       onClose={onClose}
     >
       <p>A discarded job cannot be retried. Its record stays in {owner.deadLetterTopic}.</p>

@@ -16,7 +16,7 @@ interface ActionProps {
   /** The jobs to act on; at least one. Either all are dead letters, or none is. */
   readonly jobs: readonly Job[];
   /** Called after the action, even a failed one, which may have changed some of the jobs. */
-  onChanged(): void;
+  onChanged: (() => void) | undefined;
 }
 
 export function JobActions(props: ActionProps) {
@@ -74,15 +74,16 @@ function UnfinishedActions({ owner, jobs, onChanged }: ActionProps) {
     const work = async () => {
       for (let job = pending.shift(); job !== undefined; job = pending.shift()) {
         const { topic, partition, offset } = job.record;
-        // A job that has started since the user chose it is left to its worker.
-        const body = { topic, partition, offset, force: job.state === "locked" || undefined };
+        // A job that has started or failed since the user chose it is left as it is.
+        const guard = action === "retry" ? { onlyDelayed: true } : { force: job.state === "locked" };
+        const body = { topic, partition, offset, ...guard };
         const result = await request<JobChange>("POST", url`/queues/${owner.groupId}/job/${action}`, body);
         if (result.changed) changed += 1;
       }
     };
     await Promise.all(Array.from({ length: concurrentChanges }, work)).finally(() => {
       pending.length = 0;
-      onChanged();
+      onChanged?.();
     });
     report(verb, changed, jobs, "in another state by then");
   };

@@ -31,17 +31,12 @@ export function useJobStatus(groupId: string, query: Record<string, string | num
 interface DetailsProps {
   readonly owner: JobOwner;
   readonly job: Job;
-  onChanged(): void;
+  /** Called after an action on the job. */
+  onChanged?: (() => void) | undefined;
 }
 
 /** Shows the details of a job that was opened from a list, and keeps following the job after it leaves the list. */
-export function ListedJob({
-  owner,
-  job,
-  isGone,
-  onChanged,
-  onClose,
-}: DetailsProps & { isGone: boolean; onClose(): void }) {
+export function ListedJob({ owner, job, isGone, onClose }: DetailsProps & { isGone: boolean; onClose(): void }) {
   const isLetter = job.state === "dead-lettered";
   const { topic, partition, offset } = job.origin ?? job.record;
   // A dead letter has all but the log of a queue object's job.
@@ -49,13 +44,9 @@ export function ListedJob({
     owner.groupId,
     isLetter && !job.name ? undefined : { topic, partition, offset },
   );
-  const changed = () => {
-    onChanged();
-    onClose();
-  };
   const hasLeft = status === undefined || isLetter ? isGone : status.job === null;
   return (
-    <JobDetails {...{ owner, status, hasLeft, onClose }} job={(!isLetter && status?.job) || job} onChanged={changed} />
+    <JobDetails {...{ owner, status, hasLeft, onClose }} job={(!isLetter && status?.job) || job} onChanged={onClose} />
   );
 }
 

@@ -25,10 +25,11 @@ interface JobListProps {
   readonly total: number | null;
   readonly about: ComponentChildren;
   /** Renders the actions on the whole list. They give way to the actions on a selection while there is one. */
-  actions(reload: () => void, isEmpty: boolean): ComponentChildren;
-  /** Renders content between the toolbar and the list. */
-  summary?(reload: () => void): ComponentChildren;
-  onChanged(): void;
+  actions(isEmpty: boolean): ComponentChildren;
+  /** The content between the toolbar and the list. */
+  readonly summary?: ComponentChildren;
+  /** Why the list can be empty although `total` is not 0. */
+  readonly whyUnlisted?: string | undefined;
 }
 
 const limit = 50;
@@ -43,29 +44,25 @@ function byUrgency(a: Job, b: Job): number {
   return a.state === "delayed" ? (a.dueTimeMs ?? 0) - (b.dueTimeMs ?? 0) : b.priority - a.priority || age;
 }
 
-export function JobList({ owner, path, noun, total, about, actions, summary, onChanged }: JobListProps) {
+export function JobList({ owner, path, noun, total, about, actions, summary, whyUnlisted }: JobListProps) {
   const { after, movesTo } = usePages();
   const pagePath = `${path}${path.includes("?") ? "&" : "?"}${new URLSearchParams({ limit: String(limit), ...(after && { after }) })}`;
   const resource = useResource<JobPage>(pagePath, slowPollMs);
   const { jobs: listed = [], next = null } = resource.data ?? {};
   const isPartial = Boolean(after || next);
   const jobs = isPartial ? listed : listed.toSorted(byUrgency);
-  // The jobs themselves, so that an open dialog keeps what it asks about while the list changes.
-  const [selection, setSelection] = useState<{ pagePath: string; jobs: readonly Job[] }>();
-  const selected = selection?.pagePath === pagePath ? selection.jobs : [];
-  const select = (chosen: readonly Job[]) => setSelection({ pagePath, jobs: chosen });
-  const reload = () => {
-    select([]);
-    resource.reload();
-    onChanged();
-  };
+  // A job that leaves the list leaves the selection.
+  const [ids, setIds] = useState<ReadonlySet<string>>(new Set());
+  const selected = jobs.filter(({ record }) => ids.has(idOf(record)));
+  const select = (chosen: readonly Job[]) => setIds(new Set(chosen.map(({ record }) => idOf(record))));
+  if (selected.length < ids.size) select(selected);
   return (
     <>
       <div class="row job-toolbar">
         {selected.length === 0 ? (
           <>
             <p class="grow muted toolbar-text">{about}</p>
-            {actions(reload, jobs.length === 0 && !isPartial)}
+            {actions(jobs.length === 0 && !isPartial)}
           </>
         ) : (
           <>
@@ -75,11 +72,11 @@ export function JobList({ owner, path, noun, total, about, actions, summary, onC
                 Clear
               </button>
             </p>
-            <JobActions owner={owner} jobs={selected} onChanged={reload} />
+            <JobActions owner={owner} jobs={selected} onChanged={() => select([])} />
           </>
         )}
       </div>
-      {summary?.(reload)}
+      {summary}
       {resource.data === undefined ? (
         <Card>
           <Loaded resource={resource}>{() => null}</Loaded>
@@ -93,16 +90,13 @@ export function JobList({ owner, path, noun, total, about, actions, summary, onC
               noun="job"
               recordOf={(job) => job.record}
               details={(job, close, isListed) => (
-                <ListedJob
-                  key={idOf(job.record)}
-                  owner={owner}
-                  job={job}
-                  isGone={!isListed}
-                  onChanged={reload}
-                  onClose={close}
-                />
+                <ListedJob key={idOf(job.record)} owner={owner} job={job} isGone={!isListed} onClose={close} />
               )}
-              empty={<Empty title={`No ${noun}s${isPartial ? " on this page" : ""}`} />}
+              empty={
+                <Empty title={`No ${noun}s${isPartial ? " on this page" : ""}`}>
+                  {total && !isPartial ? whyUnlisted : undefined}
+                </Empty>
+              }
             >
               {(jobs.length > 0 || isPartial) && (
                 <Pager

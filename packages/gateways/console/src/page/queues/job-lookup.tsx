@@ -9,15 +9,11 @@ import { Empty, Loaded } from "../ui/states.tsx";
 import { JobDetails, JobSummary, useJobStatus } from "./job-details.tsx";
 import { JobFlow } from "./job-flow.tsx";
 
-export function JobLookup({ queue, onChanged }: { queue: Queue; onChanged(): void }) {
+export function JobLookup({ queue }: { queue: Queue }) {
   const { id = "", at = "" } = useRoute().query;
   const [topic = "", partition = "", offset = ""] = at.split(":");
   const name = visible(id || at);
   const resource = useJobStatus(queue.groupId, id ? { id } : at ? { topic, partition, offset } : undefined);
-  const changed = () => {
-    resource.reload();
-    onChanged();
-  };
   return (
     <>
       <IdForm
@@ -33,7 +29,7 @@ export function JobLookup({ queue, onChanged }: { queue: Queue; onChanged(): voi
           {(status) =>
             status.job !== null ? (
               <div class="found-job">
-                <JobDetails owner={{ ...queue, kind: "queue" }} job={status.job} status={status} onChanged={changed} />
+                <JobDetails owner={{ ...queue, kind: "queue" }} job={status.job} status={status} />
               </div>
             ) : status.state === "unknown" ? (
               <Empty title={`No job has the id “${name}”`}>
@@ -63,7 +59,7 @@ function IdForm({ id, onSubmit }: { id: string; onSubmit(typed: string): void })
   const [typed, setTyped] = useState(id);
   useLayoutEffect(() => setTyped(id), [id]);
   return (
-    <Form class="lookup-form" onSubmit={() => onSubmit(typed)}>
+    <Form class="lookup-form" onSubmit={() => onSubmit(typed.trim())}>
       <TextField label="Job id" type="search" required value={typed} onChange={setTyped} />
       <button type="submit">Find</button>
     </Form>

@@ -1,10 +1,10 @@
 // The dead letters by their error, with a search, and a retry for each error.
 
 import type { DeadLetterErrors, Redrive } from "@varve/rest-api";
-import { useEffect, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { request } from "../api/request.ts";
 import { url, withQuery } from "../api/url.ts";
-import { useResource } from "../api/use-resource.ts";
+import { slowPollMs, useResource } from "../api/use-resource.ts";
 import { Permitted } from "../shell/permitted.tsx";
 import { visible } from "../text/fields.ts";
 import { count, plural } from "../text/format.ts";
@@ -17,28 +17,16 @@ import { type JobOwner, redriveNeeds, topicOption } from "./job-owner.ts";
 
 type Row = DeadLetterErrors["errors"][number];
 
-/**
- * Shows dead letters grouped by their error. Grouping reads many records, so it happens only while the panel is
- * open, and again when `total` changes.
- */
-export function LetterErrors({
-  owner,
-  total,
-  onChanged,
-}: {
-  owner: JobOwner;
-  total: number | null;
-  onChanged(): void;
-}) {
+/** Shows dead letters grouped by their error. Grouping reads many records, so it happens only while the panel is open. */
+export function LetterErrors({ owner }: { owner: JobOwner }) {
   const [isOpen, setOpen] = useState(false);
   const [search, setSearch] = useState("");
   const deadLetterTopic = topicOption(owner);
   const path = withQuery(url`/queues/${owner.groupId}/dead-letters/errors`, { deadLetterTopic });
-  const resource = useResource<DeadLetterErrors>(isOpen ? path : undefined);
-  useEffect(resource.reload, [total]);
+  const resource = useResource<DeadLetterErrors>(isOpen ? path : undefined, slowPollMs);
   const retry = async ({ letters }: Row) => {
     const body = { letters, deadLetterTopic };
-    const { redriven } = await request<Redrive>("POST", url`/queues/${owner.groupId}/redrive`, body).finally(onChanged);
+    const { redriven } = await request<Redrive>("POST", url`/queues/${owner.groupId}/redrive`, body);
     showToast(`Retried ${plural(redriven, "job")}`);
   };
   const columns = [

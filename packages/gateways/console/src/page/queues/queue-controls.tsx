@@ -11,11 +11,6 @@ import { DialogButton, FormDialog } from "../ui/dialog.tsx";
 import { Badge } from "../ui/page.tsx";
 import { showToast } from "../ui/toast.tsx";
 
-interface ControlProps {
-  readonly queue: Queue;
-  onChanged(): void;
-}
-
 export function QueueBadges({ queue: { isPaused, rateLimit } }: { queue: Queue }) {
   return (
     <>
@@ -29,19 +24,16 @@ export function QueueBadges({ queue: { isPaused, rateLimit } }: { queue: Queue }
   );
 }
 
-export function QueueControls({ queue, onChanged }: ControlProps) {
+export function QueueControls({ queue }: { queue: Queue }) {
   const { groupId, isPaused } = queue;
   const toggle = async () => {
     await request("POST", url`/queues/${groupId}/${isPaused ? "resume" : "pause"}`);
     showToast(isPaused ? `Resumed ${groupId}` : `Paused ${groupId}. Running jobs finish, and new ones wait.`);
-    onChanged();
   };
   return (
     <>
       <Permitted needs={[["alter-configs", "group", groupId]]}>
-        <DialogButton label="Rate limit">
-          {(close) => <RateLimit queue={queue} onChanged={onChanged} onClose={close} />}
-        </DialogButton>
+        <DialogButton label="Rate limit">{(close) => <RateLimit queue={queue} onClose={close} />}</DialogButton>
       </Permitted>
       <Permitted needs={[["alter-configs", "group", groupId]]}>
         <ActionButton label={isPaused ? "Resume" : "Pause"} class={isPaused ? "primary" : ""} action={toggle} />
@@ -53,7 +45,7 @@ export function QueueControls({ queue, onChanged }: ControlProps) {
 const jobsKey = "share.rate.limit.jobs";
 const intervalKey = "share.rate.limit.interval.ms";
 
-function RateLimit({ queue: { groupId, rateLimit }, onChanged, onClose }: ControlProps & { onClose(): void }) {
+function RateLimit({ queue: { groupId, rateLimit }, onClose }: { queue: Queue; onClose(): void }) {
   const intervalMs = rateLimit?.intervalMs ?? 1_000;
   const [{ jobs, interval }, bind] = useFields({
     jobs: String(rateLimit?.jobs ?? ""),
@@ -66,7 +58,6 @@ function RateLimit({ queue: { groupId, rateLimit }, onChanged, onClose }: Contro
   const save = async () => {
     await request("PATCH", url`/queues/${groupId}/settings`, settings());
     showToast(jobs === "" ? "Removed the rate limit" : "Saved the rate limit");
-    onChanged();
   };
   const flags = () =>
     jobs === "" ? { unset: [jobsKey, intervalKey] } : { set: Object.entries(settings()).map((pair) => pair.join("=")) };

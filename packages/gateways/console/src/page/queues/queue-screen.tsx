@@ -18,13 +18,13 @@ import { type JobView, jobViews, UnfinishedJobs } from "./unfinished-jobs.tsx";
 
 export function QueueScreen({ id, tab = "" }: { id: string; tab: string | undefined }) {
   const resource = useResource<Queue>(url`/queues/${id}`, pollMs);
-  const { data, reload } = resource;
+  const { data } = resource;
   const view: JobView | undefined = jobViews.find(({ path }) => path === tab);
   const viewOf = (queue: Queue) => {
-    if (view !== undefined) return <UnfinishedJobs key={tab} queue={queue} view={view} onChanged={reload} />;
-    if (tab === "dead-letters") return <QueueDeadLetters queue={queue} onChanged={reload} />;
+    if (view !== undefined) return <UnfinishedJobs key={tab} queue={queue} view={view} />;
+    if (tab === "dead-letters") return <QueueDeadLetters queue={queue} />;
     if (tab === "finished") return <FinishedJobs groupId={id} />;
-    if (tab === "job") return <JobLookup queue={queue} onChanged={reload} />;
+    if (tab === "job") return <JobLookup queue={queue} />;
     return tab === "settings" ? <Settings kind="queue" name={id} /> : <QueueStatus queue={queue} />;
   };
   const command = () => ({
@@ -48,7 +48,7 @@ export function QueueScreen({ id, tab = "" }: { id: string; tab: string | undefi
               name={id}
               effect="The queue forgets which jobs are done. Their records stay in the topics."
             />
-            <QueueControls queue={data} onChanged={reload} />
+            <QueueControls queue={data} />
           </>
         )}
       </PageHeader>
@@ -71,16 +71,10 @@ function tabsOf(queue: Queue) {
   };
 }
 
-function QueueDeadLetters({ queue, onChanged }: { queue: Queue; onChanged(): void }) {
+function QueueDeadLetters({ queue }: { queue: Queue }) {
   const { groupId, deadLetterTopic, topics, deadLetters } = queue;
   if (deadLetterTopic !== null)
-    return (
-      <DeadLetters
-        owner={{ kind: "queue", groupId, deadLetterTopic, topics }}
-        total={deadLetters}
-        onChanged={onChanged}
-      />
-    );
+    return <DeadLetters owner={{ kind: "queue", groupId, deadLetterTopic, topics }} total={deadLetters} />;
   return (
     <Card>
       <Empty title="This queue has no dead-letter topic">

@@ -55,10 +55,9 @@ export const jobViews: readonly JobView[] = [
 interface ViewProps {
   readonly queue: Queue;
   readonly view: JobView;
-  onChanged(): void;
 }
 
-export function UnfinishedJobs({ queue, view, onChanged }: ViewProps) {
+export function UnfinishedJobs({ queue, view }: ViewProps) {
   const { groupId, topics } = queue;
   const owner = { ...queue, kind: "queue" } as const;
   return (
@@ -68,22 +67,22 @@ export function UnfinishedJobs({ queue, view, onChanged }: ViewProps) {
       noun={view.noun}
       total={view.total(queue)}
       about={view.about}
-      actions={(reload, isEmpty) => (
+      whyUnlisted={view.path === "jobs" ? "The count includes records in or behind an open transaction." : undefined}
+      actions={(isEmpty) => (
         <>
-          {topics.length === 1 && <ProduceButton label="Add job" topic={topics[0]!} isJob onSent={reload} />}
+          {topics.length === 1 && <ProduceButton label="Add job" topic={topics[0]!} isJob />}
           <Permitted needs={changeNeeds(owner, topics)}>
             <DialogButton label="Purge" isDisabled={isEmpty}>
-              {(close) => <Purge queue={queue} view={view} onChanged={reload} onClose={close} />}
+              {(close) => <Purge queue={queue} view={view} onClose={close} />}
             </DialogButton>
           </Permitted>
         </>
       )}
-      onChanged={onChanged}
     />
   );
 }
 
-function Purge({ queue, view, onChanged, onClose }: ViewProps & { onClose(): void }) {
+function Purge({ queue, view, onClose }: ViewProps & { onClose(): void }) {
   const { groupId } = queue;
   const [typed, setTyped] = useState("");
   const total = view.total(queue);
@@ -92,7 +91,7 @@ function Purge({ queue, view, onChanged, onClose }: ViewProps & { onClose(): voi
       "POST",
       url`/queues/${groupId}/purge`,
       { states: [view.purged] },
-    ).finally(onChanged);
+    );
     showToast(
       `Purged ${plural(
         partitions.reduce((sum, { purged = 0 }) => sum + purged, 0),
@@ -105,7 +104,7 @@ function Purge({ queue, view, onChanged, onClose }: ViewProps & { onClose(): voi
       title={`Purge the ${view.noun}s of ${groupId}?`}
       submitLabel={`Purge ${view.noun}s`}
       isDestructive
-      isDisabled={typed !== groupId}
+      isDisabled={typed.trim() !== groupId.trim()}
       command={() => ({ path: "queue purge", args: [groupId], flags: { state: view.purged, yes: true } })}
       onSubmit={purge}
       onClose={onClose}

@@ -4,18 +4,19 @@ import { useEffect, useState } from "preact/hooks";
 import { ApiError, request } from "../api/request.ts";
 import { type Query, url, withQuery } from "../api/url.ts";
 import { useResource } from "../api/use-resource.ts";
+import { JobNameField, jobNameHeader } from "../queues/job-name.tsx";
 import { navigate } from "../shell/router.ts";
 import { optionalNumber, pairsOf, Segmented, TextField, useFields } from "../ui/controls.tsx";
 import { FormDialog } from "../ui/dialog.tsx";
 import { Prose } from "../ui/prose.tsx";
 import { Notice } from "../ui/states.tsx";
-import { Time } from "../ui/time.tsx";
+import { TimeIn } from "./status.tsx";
 
 const typingMs = 400;
 
 export function CreateSchedule({ onClose }: { onClose(): void }) {
   const [kind, setKind] = useState<"Cron" | "Interval">("Cron");
-  const [{ name, topic, cron, timeZone, seconds, key, value, headers }, bind] = useFields({
+  const [fields, bind] = useFields({
     name: "",
     topic: "",
     cron: "0 9 * * MON-FRI",
@@ -24,7 +25,11 @@ export function CreateSchedule({ onClose }: { onClose(): void }) {
     key: "",
     value: "",
     headers: "",
+    jobName: "",
   });
+  const { cron, seconds, key, value } = fields;
+  const [name, topic, timeZone] = [fields.name.trim(), fields.topic.trim(), fields.timeZone.trim()];
+  const headers = `${fields.headers}\n${fields.jobName && `${jobNameHeader}=${fields.jobName.trim()}`}`;
   const everyMs = Math.round((optionalNumber(seconds) ?? 0) * 1_000);
   const times = kind === "Cron" ? { cron, timeZone: timeZone || "UTC" } : { everyMs };
   const create = async () => {
@@ -63,6 +68,7 @@ export function CreateSchedule({ onClose }: { onClose(): void }) {
         <TextField label="Seconds between ticks" type="number" required {...bind("seconds")} />
       )}
       <NextTicks times={times} />
+      <JobNameField topic={topic} {...bind("jobName")} />
       <TextField label="Key" placeholder="None" {...bind("key")} />
       <TextField label="Value" rows={2} {...bind("value")} />
       <TextField label="Headers" rows={1} hint="One name=value per line." {...bind("headers")} />
@@ -70,7 +76,7 @@ export function CreateSchedule({ onClose }: { onClose(): void }) {
   );
 }
 
-function NextTicks({ times }: { times: Query }) {
+function NextTicks({ times }: { times: Query & { timeZone?: string } }) {
   const typed = withQuery("/schedule-ticks", { ...times, count: 2 });
   const [path, setPath] = useState(typed);
   useEffect(() => {
@@ -85,12 +91,12 @@ function NextTicks({ times }: { times: Query }) {
       {problem === undefined && firstMs === undefined && "…"}
       {firstMs !== undefined && (
         <>
-          First tick <Time ms={firstMs} hasZone />
+          First tick <TimeIn ms={firstMs} zone={times.timeZone} />
         </>
       )}
       {secondMs !== undefined && (
         <>
-          , then <Time ms={secondMs} />
+          , then <TimeIn ms={secondMs} zone={times.timeZone} />
         </>
       )}
     </Notice>

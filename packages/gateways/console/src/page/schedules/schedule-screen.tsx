@@ -18,10 +18,10 @@ import { Empty, Loaded, Notice, ProblemNotice } from "../ui/states.tsx";
 import { column, Table } from "../ui/table.tsx";
 import { RelativeTime, Time } from "../ui/time.tsx";
 import { showToast } from "../ui/toast.tsx";
-import { exactDuration, StateBadge, TickTime, Timing } from "./status.tsx";
+import { exactDuration, StateBadge, TickTime, TimeIn, Timing } from "./status.tsx";
 
-const tickColumns = [
-  column<number>("Time", (ms) => <Time ms={ms} hasZone />),
+const tickColumns = (zone: string | undefined) => [
+  column<number>("Time", (ms) => <TimeIn ms={ms} zone={zone} />),
   column<number>("Due", (ms) => <RelativeTime ms={ms} />),
 ];
 
@@ -31,7 +31,7 @@ export function ScheduleScreen({ name }: { name: string }) {
   const action = useAction();
   const schedule = resource.data;
   const button = (label: string, change: () => Promise<unknown>) => (
-    <button type="button" onClick={() => action.run(() => change().then(resource.reload))}>
+    <button type="button" aria-busy={action.isBusy} onClick={() => action.run(change)}>
       {label}
     </button>
   );
@@ -103,7 +103,11 @@ function Details({ schedule }: { schedule: ScheduleRow }) {
           />
         </Card>
         <Card title="Next ticks">
-          <Table columns={tickColumns} rows={nextTicksMs} empty={<Empty title="No tick is planned" />} />
+          <Table
+            columns={tickColumns(schedule.timeZone)}
+            rows={nextTicksMs}
+            empty={<Empty title="No tick is planned" />}
+          />
         </Card>
       </div>
     </>

@@ -2,7 +2,7 @@
 
 import type { ScheduleRow } from "@varve/rest-api";
 import { Badge } from "../ui/page.tsx";
-import { RelativeTime } from "../ui/time.tsx";
+import { RelativeTime, Time } from "../ui/time.tsx";
 
 const tones = { active: "good", paused: "info", blocked: "bad", finished: "plain" } as const;
 
@@ -33,4 +33,11 @@ export function Timing({ schedule: { cron, timeZone, everyMs } }: { schedule: Sc
 
 export function TickTime({ ms }: { ms: number | null | undefined }) {
   return ms == null ? <span class="muted">–</span> : <RelativeTime ms={ms} />;
+}
+
+/** A tick's time in its schedule's zone. An interval has none, and shows it in the chosen zone. */
+export function TimeIn({ ms, zone }: { ms: number; zone: string | undefined }) {
+  if (zone === undefined) return <Time ms={ms} hasZone />;
+  // This locale writes dates as ISO 8601 does.
+  return <time class="nowrap">{`${new Date(ms).toLocaleString("sv", { timeZone: zone })} ${zone}`}</time>;
 }

@@ -8,11 +8,10 @@ import { useResource } from "../api/use-resource.ts";
 import { plural } from "../text/format.ts";
 import { TextField } from "../ui/controls.tsx";
 import { FormDialog } from "../ui/dialog.tsx";
-import { Prose } from "../ui/prose.tsx";
-import { Notice, ProblemNotice } from "../ui/states.tsx";
+import { Notes, Notice, ProblemNotice } from "../ui/states.tsx";
 import { showToast } from "../ui/toast.tsx";
 
-export function AddPartitions({ topic, onDone, onClose }: { topic: Topic; onDone(): void; onClose(): void }) {
+export function AddPartitions({ topic, onClose }: { topic: Topic; onClose(): void }) {
   const current = topic.partitions.length;
   const [total, setTotal] = useState(String(current + 1));
   const added = Number(total) - current;
@@ -29,7 +28,6 @@ export function AddPartitions({ topic, onDone, onClose }: { topic: Topic; onDone
       force: warnings.length > 0,
     });
     showToast(`Added ${plural(added, "partition")}`);
-    onDone();
   };
   return (
     <FormDialog
@@ -53,11 +51,7 @@ export function AddPartitions({ topic, onDone, onClose }: { topic: Topic; onDone
         Kafka's clients do not. Partitions cannot be removed.
       </Notice>
       {behind.length > 0 && <Notice tone="warn">These groups will wait for their backlog: {behind.join(", ")}.</Notice>}
-      {warnings.map((warning) => (
-        <Notice key={warning} tone="bad">
-          <Prose text={warning} />
-        </Notice>
-      ))}
+      <Notes notes={warnings} tone="bad" />
       <ProblemNotice problem={problem} />
     </FormDialog>
   );

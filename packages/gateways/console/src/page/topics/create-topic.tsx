@@ -7,12 +7,13 @@ import { optionalNumber, pairsOf, TextField, useFields } from "../ui/controls.ts
 import { FormDialog } from "../ui/dialog.tsx";
 
 export function CreateTopic({ onClose }: { onClose(): void }) {
-  const [{ name, partitions, replicas, settings }, bind] = useFields({
+  const [{ name: typed, partitions, replicas, settings }, bind] = useFields({
     name: "",
     partitions: "",
     replicas: "",
     settings: "",
   });
+  const name = typed.trim();
   const create = async () => {
     const config = Object.fromEntries(pairsOf(settings));
     await request("POST", "/topics", {

@@ -2,8 +2,9 @@
 
 import type { DeletedRecords, Topic } from "@varve/rest-api";
 import { useState } from "preact/hooks";
-import { request } from "../api/request.ts";
+import { preview, request } from "../api/request.ts";
 import { url } from "../api/url.ts";
+import { usePlan } from "../api/use-plan.ts";
 import { positionHint } from "../messages/search-form.tsx";
 import { plural } from "../text/format.ts";
 import { SelectField, TextField, useFields } from "../ui/controls.tsx";
@@ -23,36 +24,34 @@ const columns = [
   numberColumn<Deletion>("Kept", (one) => one.endOffset - one.offset),
 ];
 
-export function DeleteRecords({ topic, onDone, onClose }: { topic: Topic; onDone(): void; onClose(): void }) {
+export function DeleteRecords({ topic, onClose }: { topic: Topic; onClose(): void }) {
   const [fields, bind] = useFields({ before: "", partition: "" });
-  const [previewed, setPreviewed] = useState<{ fields: object; deletions: readonly Deletion[] }>();
   const [typed, setTyped] = useState("");
-  const deletions = previewed?.fields === fields ? previewed.deletions : undefined;
-  const total = deletions?.reduce((sum, { offset, startOffset }) => sum + offset - startOffset, 0) ?? 0;
   const path = url`/topics/${topic.name}/delete-records`;
-  const submit = async () => {
-    if (deletions === undefined) {
-      const { partitions } = await request<DeletedRecords>("POST", path, {
-        before: withZone(fields.before.trim()),
-        partitions: fields.partition ? [Number(fields.partition)] : undefined,
-        dryRun: true,
-      });
-      setPreviewed({ fields, deletions: partitions.filter(({ offset, startOffset }) => offset > startOffset) });
-      return "stay";
-    }
-    await request("POST", path, {
-      before: { offsets: deletions.map(({ partition, offset }) => ({ partition, offset })) },
-    });
-    showToast(`Deleted ${plural(total, "record")}`);
-    onDone();
-    return undefined;
+  const asked = {
+    before: withZone(fields.before.trim()),
+    partitions: fields.partition ? [Number(fields.partition)] : undefined,
   };
+  const { plan: deletions, submit } = usePlan<readonly Deletion[]>({
+    inputs: asked,
+    async preview() {
+      const { partitions } = await preview<DeletedRecords>(path, { ...asked, dryRun: true });
+      return partitions.filter(({ offset, startOffset }) => offset > startOffset);
+    },
+    async apply(shown) {
+      await request("POST", path, {
+        before: { offsets: shown.map(({ partition, offset }) => ({ partition, offset })) },
+      });
+      showToast(`Deleted ${plural(total, "record")}`);
+    },
+  });
+  const total: number = deletions?.reduce((sum, { offset, startOffset }) => sum + offset - startOffset, 0) ?? 0;
   return (
     <FormDialog
       title={`Delete records of ${topic.name}`}
       submitLabel={deletions ? `Delete ${plural(total, "record")}` : "Preview"}
       isDestructive={deletions !== undefined}
-      isDisabled={deletions !== undefined && (total === 0 || typed !== topic.name)}
+      isDisabled={deletions !== undefined && (total === 0 || typed.trim() !== topic.name)}
       onSubmit={submit}
       onClose={onClose}
     >

@@ -10,7 +10,7 @@ import { column, numberColumn, Table } from "../ui/table.tsx";
 import { AddPartitions } from "./add-partitions.tsx";
 import { DeleteRecords } from "./delete-records.tsx";
 
-export function Partitions({ topic, onChanged }: { topic: Topic; onChanged(): void }) {
+export function Partitions({ topic }: { topic: Topic }) {
   const { name, partitions } = topic;
   const isTiered = partitions.some(({ remoteBytes }) => remoteBytes !== null);
   const columns = [
@@ -38,12 +38,12 @@ export function Partitions({ topic, onChanged }: { topic: Topic; onChanged(): vo
           <>
             <Permitted needs={[["delete", "topic", name]]}>
               <DialogButton label="Delete records">
-                {(close) => <DeleteRecords topic={topic} onDone={onChanged} onClose={close} />}
+                {(close) => <DeleteRecords topic={topic} onClose={close} />}
               </DialogButton>
             </Permitted>
             <Permitted needs={[["alter", "topic", name]]}>
               <DialogButton label="Add partitions">
-                {(close) => <AddPartitions topic={topic} onDone={onChanged} onClose={close} />}
+                {(close) => <AddPartitions topic={topic} onClose={close} />}
               </DialogButton>
             </Permitted>
           </>

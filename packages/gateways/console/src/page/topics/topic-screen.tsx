@@ -21,7 +21,7 @@ export function TopicScreen({ name, tab }: { name: string; tab: string | undefin
   const resource = useResource<Topic>(url`/topics/${name}`, tab === "partitions" ? pollMs : slowPollMs);
   const { data } = resource;
   const viewOf = (topic: Topic) => {
-    if (tab === "partitions") return <Partitions topic={topic} onChanged={resource.reload} />;
+    if (tab === "partitions") return <Partitions topic={topic} />;
     if (tab === "consumers") return <Consumers topic={name} />;
     return tab === "settings" ? <Settings kind="topic" name={name} /> : <Messages topic={topic} />;
   };

@@ -48,7 +48,7 @@ const columns = [
 
 export function TransactionList() {
   const isAll = useRoute().query.all === "true";
-  const { dialog, show, version } = useDialog();
+  const { dialog, show } = useDialog();
   const actions = actionColumn<TransactionRow>(
     ({ transactionalId: id, state }) =>
       state === "Ongoing" && (
@@ -75,7 +75,6 @@ export function TransactionList() {
         noun={isAll ? "transactional id" : "open transaction"}
         columns={[...columns, actions]}
         query={{ open: !isAll, details: true }}
-        version={version}
         emptyHint="While a transaction is open, queues and read-committed consumers wait at its first record."
       >
         <Segmented

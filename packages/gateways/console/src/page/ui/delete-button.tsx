@@ -36,7 +36,7 @@ function DeleteDialog({ kind, name, effect, onClose }: DeleteProps & { onClose()
       title={`Delete ${kind} ${name}?`}
       submitLabel={`Delete ${kind}`}
       isDestructive
-      isDisabled={typed !== name}
+      isDisabled={typed.trim() !== name.trim()}
       command={() => ({ path: `${kind} remove`, args: [name], flags: { yes: true } })}
       onSubmit={remove}
       onClose={onClose}

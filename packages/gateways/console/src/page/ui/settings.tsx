@@ -38,9 +38,7 @@ export function Settings({ kind, name }: Owner) {
     column<Setting>("Action", (setting) => (
       <Permitted needs={[["alter-configs", kind === "topic" ? kind : "group", name]]}>
         <DialogButton label="Edit" class="link">
-          {(close) => (
-            <EditSetting kind={kind} name={name} setting={setting} onSaved={resource.reload} onClose={close} />
-          )}
+          {(close) => <EditSetting kind={kind} name={name} setting={setting} onClose={close} />}
         </DialogButton>
       </Permitted>
     )),
@@ -61,20 +59,14 @@ function Value({ raw, words }: { raw?: string; words?: string }) {
   );
 }
 
-function EditSetting({
-  kind,
-  name,
-  setting,
-  onSaved,
-  onClose,
-}: Owner & { setting: Setting; onSaved(): void; onClose(): void }) {
+function EditSetting({ kind, name, setting, onClose }: Owner & { setting: Setting; onClose(): void }) {
   const { key, about, defaultValue } = setting;
   const { raw, words } = describeValue({ key, value: defaultValue, isSet: false });
-  const [value, setValue] = useState(setting.isSet ? setting.value : "");
+  const [typed, setTyped] = useState(setting.isSet ? setting.value : "");
+  const value = typed.trim();
   const save = async () => {
     await request("PATCH", url`/${kind}s/${name}/settings`, { [key]: value || null });
     showToast(`Saved ${key}`);
-    onSaved();
   };
   const flags = value === "" ? { unset: key } : { set: `${key}=${value}` };
   return (
@@ -90,8 +82,8 @@ function EditSetting({
         label="Value"
         placeholder={raw ?? words ?? ""}
         hint="Leave it empty for the default."
-        value={value}
-        onChange={setValue}
+        value={typed}
+        onChange={setTyped}
       />
       {/^(retention|cleanup)\./.test(key) && (
         <Notice tone="warn">Changing this setting can delete existing records.</Notice>
