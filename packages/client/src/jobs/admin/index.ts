@@ -10,7 +10,7 @@ export type {
   RedriveOptions,
   RedriveResult,
 } from "../dead-letters/redrive.ts";
-export type { CancelOptions, JobChange } from "../handles/job-actions.ts";
+export type { CancelOptions, JobChange, RetryJobOptions } from "../handles/job-actions.ts";
 export type { FinishedJob } from "../listing/finished.ts";
 export type { DeadLetterError, DeadLetterErrors } from "../listing/letter-errors.ts";
 export type { QueueCounts, QueueOverview } from "../listing/overview.ts";

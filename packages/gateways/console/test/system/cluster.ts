@@ -5,11 +5,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { adminCredentials, openSecurity } from "@varve/cli";
 import { connect } from "@varve/client";
-import { gatewayUrlOf, LocalCluster } from "@varve/local-cluster";
+import { gatewayUrlOf, kafkaBootstrapOf, LocalCluster } from "@varve/local-cluster";
 import { afterAll } from "vitest";
 import { bareEnvironment, varve as program } from "../../../../../test/support/processes/server-process.ts";
 
-export async function startNodes({ isSecure = false, brokers = 3, environment = {} } = {}) {
+export async function startNodes({ isSecure = false, brokers = 3, hasKafka = false, environment = {} } = {}) {
   const directory = mkdtempSync(join(tmpdir(), "varve-console-"));
   const settings = {
     VARVE_LOG_LEVEL: "error",
@@ -25,6 +25,7 @@ export async function startNodes({ isSecure = false, brokers = 3, environment = 
     openSecurity,
     port: 0,
     gatewayPort: 0,
+    ...(hasKafka && { kafkaPort: 0 }),
     isSecure,
     program: { file: process.execPath, args: [program], environment: { ...bareEnvironment(), ...settings } },
     isPretty: false,
@@ -48,8 +49,9 @@ export async function startNodes({ isSecure = false, brokers = 3, environment = 
       await stop();
     });
     const urls = cluster.layout.nodes.map((node) => gatewayUrlOf(cluster.layout, node)!);
+    const { bootstrap, supervisor, layout } = cluster;
     /** `url` is that of node 1. */
-    return { varve, bootstrap: cluster.bootstrap, supervisor: cluster.supervisor, url: cluster.gatewayUrl!, urls };
+    return { varve, bootstrap, kafkaBootstrap: kafkaBootstrapOf(layout), supervisor, url: cluster.gatewayUrl!, urls };
   } catch (error) {
     await stop();
     throw error;

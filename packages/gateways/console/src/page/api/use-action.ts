@@ -3,8 +3,8 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import { addAlerts, type Problem, problemOf } from "./request.ts";
 
-/** A press within this time of the last one is taken for a double click, even if the button has changed its job. */
-const busyMsMin = 400;
+/** An action stays busy for this long after its work, or a double click could press what the button has become. */
+const restMs = 300;
 
 export interface Action {
   readonly isBusy: boolean;
@@ -28,8 +28,8 @@ export function useAction(): Action {
     if (status.isBusy) return;
     setBusy((status.isBusy = true));
     setProblem(undefined);
-    const pause = new Promise((resolve) => setTimeout(resolve, busyMsMin));
-    void Promise.all([work().catch(fail), pause]).then(() => setBusy((status.isBusy = false)));
+    const rest = () => setTimeout(() => setBusy((status.isBusy = false)), restMs);
+    void work().catch(fail).then(rest);
   }
   return { isBusy, problem, run };
 }
