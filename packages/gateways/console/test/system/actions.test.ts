@@ -70,7 +70,9 @@ describe("a reset", () => {
     const run = varve.run("redriven", options, ({ offset }) => {
       if (offset === 20 && !hasFailed) throw new Error(String((hasFailed = true)));
     });
-    await expect.poll(() => hasFailed && admin.queues.countDeadLetters("redriven"), patience).toMatchObject({ count: 1 });
+    await expect
+      .poll(() => hasFailed && admin.queues.countDeadLetters("redriven"), patience)
+      .toMatchObject({ count: 1 });
     await admin.queues.redrive("redriven");
     const [{ end }] = (await admin.groups.planSeek("redriven", "latest")).partitions;
     await expect.poll(async () => (await committed("redriven"))[0], patience).toBeGreaterThanOrEqual(end);

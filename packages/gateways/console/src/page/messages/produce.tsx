@@ -3,6 +3,7 @@
 import type { LogRecord } from "@varve/rest-api";
 import { request } from "../api/request.ts";
 import { url } from "../api/url.ts";
+import { JobNameField, withJobName } from "../queues/job-name.tsx";
 import { Permitted } from "../shell/permitted.tsx";
 import { Segmented, TextField, useFields } from "../ui/controls.tsx";
 import { DialogButton, FormDialog } from "../ui/dialog.tsx";
@@ -30,8 +31,8 @@ export function ProduceButton({ label, class: kind = "", ...props }: ProduceProp
 }
 
 function Produce({ topic, original, isJob, onSent, onClose }: ProduceProps & { onClose(): void }) {
-  const [draft, bind] = useFields(draftOf(original));
-  const envelope = () => envelopeOf(draft, original);
+  const [draft, bind] = useFields({ ...draftOf(original), jobName: "" });
+  const envelope = () => envelopeOf({ ...draft, headers: withJobName(draft.headers, draft.jobName) }, original);
   const send = async () => {
     const { records } = await request<{ records: [{ partition: number; offset: number; jobId?: string }] }>(
       "POST",
@@ -60,6 +61,7 @@ function Produce({ topic, original, isJob, onSent, onClose }: ProduceProps & { o
         <TextField label={draft.keyForm === "Base64" ? "Key (base64)" : "Key"} placeholder="None" {...bind("key")} />
         <TextField label="Partition" type="number" placeholder="By key" {...bind("partition")} />
       </div>
+      {original === undefined && <JobNameField topic={topic} {...bind("jobName")} />}
       <div class="stack tight">
         {draft.valueForm === "Tombstone" ? (
           <Notice tone="info">The record has no value. In a compacted topic, it deletes its key.</Notice>

@@ -5,7 +5,10 @@ import { withQuery } from "../api/url.ts";
 import { useResource } from "../api/use-resource.ts";
 import { TextField } from "../ui/controls.tsx";
 
-export const jobNameHeader = "varve.job.name";
+/** Adds a job's name, if there is one, to the lines of a form's headers. */
+export function withJobName(headers: string, name: string): string {
+  return name === "" ? headers : `${headers}\nvarve.job.name=${name.trim()}`;
+}
 
 /** Renders nothing unless the topic is a queue object's, which has its queue's name. */
 export function JobNameField({ topic, ...binding }: { topic: string; value: string; onChange(value: string): void }) {

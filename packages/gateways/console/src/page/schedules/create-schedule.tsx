@@ -4,7 +4,7 @@ import { useEffect, useState } from "preact/hooks";
 import { ApiError, request } from "../api/request.ts";
 import { type Query, url, withQuery } from "../api/url.ts";
 import { useResource } from "../api/use-resource.ts";
-import { JobNameField, jobNameHeader } from "../queues/job-name.tsx";
+import { JobNameField, withJobName } from "../queues/job-name.tsx";
 import { navigate } from "../shell/router.ts";
 import { optionalNumber, pairsOf, Segmented, TextField, useFields } from "../ui/controls.tsx";
 import { FormDialog } from "../ui/dialog.tsx";
@@ -29,7 +29,7 @@ export function CreateSchedule({ onClose }: { onClose(): void }) {
   });
   const { cron, seconds, key, value } = fields;
   const [name, topic, timeZone] = [fields.name.trim(), fields.topic.trim(), fields.timeZone.trim()];
-  const headers = `${fields.headers}\n${fields.jobName && `${jobNameHeader}=${fields.jobName.trim()}`}`;
+  const headers = withJobName(fields.headers, fields.jobName);
   const everyMs = Math.round((optionalNumber(seconds) ?? 0) * 1_000);
   const times = kind === "Cron" ? { cron, timeZone: timeZone || "UTC" } : { everyMs };
   const create = async () => {

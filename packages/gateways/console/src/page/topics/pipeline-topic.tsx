@@ -13,8 +13,8 @@ export function PipelineTopicNotice({ pipeline: { id, role } }: { pipeline: Pipe
   return (
     <Notice tone="info">
       This topic holds {role === "changelog" ? "the state" : "the regrouped input"} of the pipeline{" "}
-      <a href={url`#/groups/${id}`}>{id}</a>, which alone should write to it. The console can neither
-      rebuild nor delete it.
+      <a href={url`#/groups/${id}`}>{id}</a>, which alone should write to it. The console can neither rebuild nor delete
+      it.
     </Notice>
   );
 }
