@@ -77,13 +77,14 @@ export function CreateSchedule({ onClose }: { onClose(): void }) {
 }
 
 function NextTicks({ times }: { times: Query & { timeZone?: string } }) {
-  const typed = withQuery("/schedule-ticks", { ...times, count: 2 });
-  const [path, setPath] = useState(typed);
+  const [asked, setAsked] = useState(times);
   useEffect(() => {
-    const timer = setTimeout(() => setPath(typed), typingMs);
+    const timer = setTimeout(() => setAsked(times), typingMs);
     return () => clearTimeout(timer);
-  }, [typed]);
-  const { data, problem } = useResource<{ ticksMs: readonly number[] }>(path);
+  }, [JSON.stringify(times)]);
+  const { data, problem } = useResource<{ ticksMs: readonly number[] }>(
+    withQuery("/schedule-ticks", { ...asked, count: 2 }),
+  );
   const [firstMs, secondMs] = data?.ticksMs ?? [];
   return (
     <Notice tone={problem === undefined ? "info" : "warn"}>
@@ -91,12 +92,12 @@ function NextTicks({ times }: { times: Query & { timeZone?: string } }) {
       {problem === undefined && firstMs === undefined && "…"}
       {firstMs !== undefined && (
         <>
-          First tick <TimeIn ms={firstMs} zone={times.timeZone} />
+          First tick <TimeIn ms={firstMs} zone={asked.timeZone} />
         </>
       )}
       {secondMs !== undefined && (
         <>
-          , then <TimeIn ms={secondMs} zone={times.timeZone} />
+          , then <TimeIn ms={secondMs} zone={asked.timeZone} />
         </>
       )}
     </Notice>
