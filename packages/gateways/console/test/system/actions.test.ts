@@ -86,6 +86,15 @@ describe("a reset", () => {
     await screen.page.locator(".alerts").waitFor({ state: "detached" });
   });
 
+  test("to a time that would skip records advises the dialog's own controls", async () => {
+    await groupAt10("advised");
+    const screen = await open("/groups/advised", /400/);
+    await screen.click("Reset offsets");
+    await screen.fill({ "New position": "-1ms" });
+    await screen.click("Preview");
+    await screen.sees("choose “Handled since”, and to skip them, “Skip ahead”");
+  });
+
   test("is only previewed by two quick presses of Enter", async () => {
     await groupAt10("twice");
     const screen = await open("/groups/twice");

@@ -1,0 +1,26 @@
+// The API's advice names commands and options. This finds the console's own screens and controls for them.
+
+const screens: readonly (readonly [RegExp, string])[] = [
+  [/^varve cluster health$/, "Overview"],
+  [/^varve cluster nodes$/, "Nodes"],
+  [/^varve topic ls$/, "Topics"],
+  [/^varve group (ls|desc|why)$/, "Groups"],
+  [/^varve queue (ls|desc)$/, "Queues"],
+  [/^varve schedule ls$/, "Schedules"],
+  [/^varve txn ls$/, "Transactions"],
+  [/^varve (user ls|acl allow)$/, "Security"],
+];
+
+const controls = {
+  "pass --handled-at (handledAt)": "choose “Handled since”",
+  "--skip-unread (skipUnread)": "“Skip ahead”",
+};
+
+/** The title of the screen that does what a command does, if there is one. */
+export function screenOf(command: string): string | undefined {
+  return screens.find(([pattern]) => pattern.test(command))?.[1];
+}
+
+export function withControls(text: string): string {
+  return Object.entries(controls).reduce((result, [option, control]) => result.replace(option, control), text);
+}
