@@ -67,7 +67,7 @@ export interface JobDescription {
    */
   readonly progressTimeMs: number;
   readonly endTimeMs: number | undefined;
-  /** Why the last delivery of a dead-lettered or dropped job failed. */
+  /** Why the last delivery of a dead-lettered or dropped job failed. For an unfinished job, as in `JobSummary`. */
   readonly cause: string;
   readonly keepsResult: boolean;
   /** The stored return value of the job's handler. Undefined if the handler returned nothing. */

@@ -54,6 +54,8 @@ export interface JobSummary {
   readonly expiryTimeMs: number | undefined;
   /** The partition whose jobs a blocked job waits for, because its key moved when the topic grew. */
   readonly awaitedPartition?: number | undefined;
+  /** The error of the job's last failed delivery, while the leader remembers it. */
+  readonly cause?: string | undefined;
 }
 
 /** How a job left its queue. */

@@ -9206,7 +9206,7 @@ export interface JobDescriptionInput {
   progressTimeMs?: number | undefined;
   endTimeMs?: number | undefined;
   /**
-   * Why the last delivery of a dead-lettered or dropped job failed.
+   * Why the last delivery of a dead-lettered or dropped job failed. For an unfinished job, as in JobSummary.
    */
   cause?: string | undefined;
   /**
@@ -9281,7 +9281,7 @@ export interface JobDescription {
   progressTimeMs: number;
   endTimeMs?: number | undefined;
   /**
-   * Why the last delivery of a dead-lettered or dropped job failed.
+   * Why the last delivery of a dead-lettered or dropped job failed. For an unfinished job, as in JobSummary.
    */
   cause: string;
   /**
@@ -11381,9 +11381,14 @@ export interface JobSummaryInput {
    * The partition whose jobs a blocked job waits for, because its key moved when the topic grew.
    */
   awaitedPartition?: number | undefined;
+  /**
+   * The error of the job's last failed delivery, while the leader remembers it.
+   */
+  cause?: string | undefined;
   _dueTimeMs?: "dueTimeMs" | undefined;
   _expiryTimeMs?: "expiryTimeMs" | undefined;
   _awaitedPartition?: "awaitedPartition" | undefined;
+  _cause?: "cause" | undefined;
 }
 
 export interface JobSummary {
@@ -11406,9 +11411,14 @@ export interface JobSummary {
    * The partition whose jobs a blocked job waits for, because its key moved when the topic grew.
    */
   awaitedPartition?: number | undefined;
+  /**
+   * The error of the job's last failed delivery, while the leader remembers it.
+   */
+  cause?: string | undefined;
   _dueTimeMs?: "dueTimeMs" | undefined;
   _expiryTimeMs?: "expiryTimeMs" | undefined;
   _awaitedPartition?: "awaitedPartition" | undefined;
+  _cause?: "cause" | undefined;
 }
 
 export interface ListJobsRequestInput {

@@ -53106,6 +53106,7 @@ JobSummary.prototype.dueTimeMs = null;
 JobSummary.prototype.priority = 0;
 JobSummary.prototype.expiryTimeMs = null;
 JobSummary.prototype.awaitedPartition = null;
+JobSummary.prototype.cause = null;
 var $oneOfFields;
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(JobSummary.prototype, "_dueTimeMs", {
@@ -53120,6 +53121,11 @@ set: $util.oneOfSetter($oneOfFields)
 // Virtual OneOf for proto3 optional field
 Object.defineProperty(JobSummary.prototype, "_awaitedPartition", {
 get: $util.oneOfGetter($oneOfFields = ["awaitedPartition"]),
+set: $util.oneOfSetter($oneOfFields)
+});
+// Virtual OneOf for proto3 optional field
+Object.defineProperty(JobSummary.prototype, "_cause", {
+get: $util.oneOfGetter($oneOfFields = ["cause"]),
 set: $util.oneOfSetter($oneOfFields)
 });
 JobSummary.encode = function encode(m, w, q) {
@@ -53143,6 +53149,8 @@ if (m.expiryTimeMs != null && Object.hasOwnProperty.call(m, "expiryTimeMs"))
 w.uint32(48).int64(m.expiryTimeMs);
 if (m.awaitedPartition != null && Object.hasOwnProperty.call(m, "awaitedPartition"))
 w.uint32(56).int32(m.awaitedPartition);
+if (m.cause != null && Object.hasOwnProperty.call(m, "cause"))
+w.uint32(66).string(m.cause);
 return w;
 };
 JobSummary.decode = function decode(r, l, e, n) {
@@ -53194,6 +53202,10 @@ break;
 }
 case 7: {
 m.awaitedPartition = r.int32();
+break;
+}
+case 8: {
+m.cause = r.string();
 break;
 }
 default:
@@ -53267,6 +53279,11 @@ if (m.awaitedPartition != null && Object.hasOwnProperty.call(m, "awaitedPartitio
 d.awaitedPartition = m.awaitedPartition;
 if (o.oneofs)
 d._awaitedPartition = "awaitedPartition";
+}
+if (m.cause != null && Object.hasOwnProperty.call(m, "cause")) {
+d.cause = m.cause;
+if (o.oneofs)
+d._cause = "cause";
 }
 return d;
 };

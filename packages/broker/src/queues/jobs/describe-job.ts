@@ -173,6 +173,6 @@ async function inspect(
 }
 
 function withSummary(job: JobDescription, summary: JobSummary): JobDescription {
-  const { state, deliveryCount, dueTimeMs, expiryTimeMs, priority, awaitedPartition } = summary;
-  return { ...job, state, deliveryCount, dueTimeMs, expiryTimeMs, priority, awaitedPartition };
+  const { state, deliveryCount, dueTimeMs, expiryTimeMs, priority, awaitedPartition, cause = job.cause } = summary;
+  return { ...job, state, deliveryCount, dueTimeMs, expiryTimeMs, priority, awaitedPartition, cause };
 }

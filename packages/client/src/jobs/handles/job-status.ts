@@ -71,7 +71,7 @@ export interface JobStatus<Result = unknown> {
   readonly progress: unknown;
   /** When the job ended, in milliseconds since the Unix epoch, if known. */
   readonly endTimeMs: number | undefined;
-  /** Why the last delivery of a dead-lettered or dropped job failed. */
+  /** The last error of a dead-lettered or dropped job, or of an unfinished one while its leader remembers that. */
   readonly error: string | undefined;
   /** What the handler returned, if the job was sent with `keepResult`. */
   readonly result: Result | undefined;

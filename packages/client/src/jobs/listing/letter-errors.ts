@@ -24,14 +24,15 @@ export interface DeadLetterErrors {
 
 /**
  * Matches the words of an error message that vary between jobs: any with a digit, such as an id, a port
- * or a duration.
+ * or a duration. It captures a status or an error code, which names the failure and so is kept.
  */
-const variable = /[\w-]{0,40}\d[\w-]*/g;
+const variable =
+  /\b((?:HTTP(?:\/[\d.]+)?|status(?:[ _]?code)?|code|responded with)["':= (]{1,4}\d{1,5}\b)|[\w-]{0,40}\d[\w-]*/gi;
 const errorLengthMax = 300;
 
 export function groupByError(letters: readonly PeekedJob[]): DeadLetterError[] {
   const errorOf = ({ error = "" }: PeekedJob) => error.slice(0, errorLengthMax).split("\n")[0]!;
-  const patternOf = (letter: PeekedJob) => errorOf(letter).replace(variable, "…");
+  const patternOf = (letter: PeekedJob) => errorOf(letter).replace(variable, (_, code?: string) => code ?? "…");
   const groups = Array.from(Map.groupBy(letters, (letter) => patternOf(letter)).values(), (alike) => {
     const last = alike.reduce((latest, letter) =>
       letter.record.timestamp >= latest.record.timestamp ? letter : latest,

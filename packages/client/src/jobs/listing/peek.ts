@@ -54,7 +54,7 @@ export interface PeekedJob {
   readonly deliveryCount: number;
   /** When a delayed job is due, in milliseconds since the Unix epoch. */
   readonly dueTimeMs: number | undefined;
-  /** Why a dead letter's last delivery failed. */
+  /** The error of the last failed delivery; see `JobStatus.error`. */
   readonly error: string | undefined;
   /** The name, stack and causes of the error that dead-lettered the job, if known. */
   readonly stack?: string | undefined;
@@ -182,14 +182,15 @@ export async function* withRecords(
   summaries: readonly JobSummary[],
   signal: AbortSignal | undefined,
 ): AsyncGenerator<PeekedJob, void> {
-  for await (const [{ state, deliveryCount, dueTimeMs }, record] of recordsAt(context, partition, summaries, signal)) {
+  for await (const [summary, record] of recordsAt(context, partition, summaries, signal)) {
+    const { state, deliveryCount, dueTimeMs, cause } = summary;
     const fields = {
       id: idOf(record),
       priority: priorityOf(record),
       expiresAtMs: expiryOf(record),
       ...namedAs(record),
     };
-    yield { record, state, deliveryCount, dueTimeMs, error: undefined, ...fields };
+    yield { record, state, deliveryCount, dueTimeMs, error: cause, ...fields };
   }
 }
 

@@ -5861,6 +5861,7 @@ export type JobSummary = {
   readonly priority: number;
   readonly expiryTimeMs: number | undefined;
   readonly awaitedPartition: number | undefined;
+  readonly cause: string | undefined;
 };
 export type JobSummaryInput = {
   readonly offset?: number | undefined;
@@ -5870,6 +5871,7 @@ export type JobSummaryInput = {
   readonly priority?: number | undefined;
   readonly expiryTimeMs?: number | undefined;
   readonly awaitedPartition?: number | undefined;
+  readonly cause?: string | undefined;
 };
 export function toJobSummary(message: contract.JobSummary, _bounds: Bounds): JobSummary {
 return {
@@ -5880,6 +5882,7 @@ return {
   priority: message.priority,
   expiryTimeMs: message.expiryTimeMs != null ? toSafeInteger(message.expiryTimeMs, "expiry_time_ms") : undefined,
   awaitedPartition: message.awaitedPartition != null ? message.awaitedPartition : undefined,
+  cause: message.cause != null ? message.cause : undefined,
 };
 }
 export function fromJobSummary(value: JobSummaryInput): contract.JobSummaryInput {
@@ -5891,6 +5894,7 @@ return {
   priority: value.priority,
   expiryTimeMs: value.expiryTimeMs,
   awaitedPartition: value.awaitedPartition,
+  cause: value.cause,
 };
 }
 

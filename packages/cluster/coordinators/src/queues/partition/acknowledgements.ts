@@ -1,7 +1,14 @@
 // Applies the end of a delivery to a job: its worker's acknowledgement, or the loss of its lock.
 
 import type { Acknowledgement, JobAction } from "@varve/api";
-import { appended, type Failure, type QueueSettings, type Revocation, revocationText } from "@varve/model";
+import {
+  appended,
+  deadLetterCauseLengthMax,
+  type Failure,
+  type QueueSettings,
+  type Revocation,
+  revocationText,
+} from "@varve/model";
 import { afterInterruption, backoffMsOf, countsExpiries, excusedAfterExpiry, isExhausted } from "./attempts.ts";
 import { isAwaited } from "./early-accepts.ts";
 import type { Instant } from "./instant.ts";
@@ -39,6 +46,7 @@ export interface AcknowledgementsOptions {
 
 const rememberedFailuresMax = 1_000;
 const storedFailuresMax = 32;
+const lastCausesMax = 250;
 
 const deliveryKey = ({ offset, deliveryCount }: Job): string => `${offset} ${deliveryCount}`;
 
@@ -146,6 +154,7 @@ export class Acknowledgements {
         this.#expiredOwners.delete(this.#expiredOwners.keys().next().value!);
       const excused = excusedAfterExpiry(job, this.#settingsOf(job), isAlone);
       store.touch(offset);
+      if (!isLeaving) this.#noteCause(offset, cause);
       // After an excused expiry, a late accept could finish the job although the repair has overwritten its effect.
       if (isLeaving || this.#followsRepair(job)) this.#applyTo(job, { kind: "return" }, now);
       else if (excused === undefined) store.index.unlock({ ...job, state: "dead" }, { cause });
@@ -295,6 +304,7 @@ export class Acknowledgements {
         if (this.#isInterruption(action)) return index.unlock({ ...job, ...afterInterruption(job), state: "ready" });
         const failure: JobFailure = { cause: action.cause, stack: action.stack };
         this.#countFailure(action.cause, now);
+        this.#noteCause(job.offset, action.cause);
         if (action.kind === "reject" || isExhausted(job, this.#settingsOf(job)))
           return index.unlock({ ...job, state: "dead" }, failure);
         return this.#retry(job, action.delayMs, now);
@@ -342,6 +352,14 @@ export class Acknowledgements {
     const { store, countFailed } = this.#options;
     store.record({ failedDeliveries: store.bookkeeping.failedDeliveries + count });
     countFailed(count);
+  }
+
+  #noteCause(offset: number, cause: string): void {
+    const { lastCauses } = this.#options.store;
+    lastCauses.delete(offset);
+    // A plain slice would keep the whole text in memory.
+    lastCauses.set(offset, [...cause.slice(0, deadLetterCauseLengthMax)].join(""));
+    if (lastCauses.size > lastCausesMax) lastCauses.delete(lastCauses.keys().next().value!);
   }
 
   #countFailure(lastCause: string, now: Instant): void {

@@ -68,7 +68,7 @@ export class JobEndings {
    */
   finish(job: Job, ending: JobEnding, count = 1): void {
     const { offset, isTracked, deliveryCount } = job;
-    const { index, finished, skipped, nowMs } = this.#store;
+    const { index, finished, skipped, lastCauses, nowMs } = this.#store;
     const hasRun = ending === "accepted" || (deliveryCount > 0 && (ending === "deadLettered" || ending === "dropped"));
     // A reopened job has run before, and a removed one has no record to repair.
     if (ending !== "removed") skipped.set(offset, offset + count, !hasRun && !isReopened(job));
@@ -79,6 +79,7 @@ export class JobEndings {
     this.#store.touch(offset);
     for (let at = offset; at < offset + count; at += 1) {
       if (finished.isEnabled) finished.add(at, ending, deliveryCount, nowMs);
+      if (lastCauses.size > 0) lastCauses.delete(at);
       this.#observer.finished(at, ending, isTracked, last);
     }
     if (rules !== undefined) this.#flows.ended(offset, rules, ending, last?.cause ?? "");

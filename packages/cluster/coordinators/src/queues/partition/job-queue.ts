@@ -493,8 +493,9 @@ export class JobQueue {
     const needsPacked = needsDelayed || this.#store.packed.blockedCount > 0;
     for (const job of needsPacked ? jobsIn(this.#store, from) : this.#index.table.from(from)) {
       if (jobs.length >= limit) break;
-      const awaitedPartition = awaitedBy?.(job);
-      jobs.push(awaitedPartition === undefined ? summaryOf(job) : { ...summaryOf(job), awaitedPartition });
+      const [awaitedPartition, cause] = [awaitedBy?.(job), this.#store.lastCauses.get(job.offset)];
+      const summary = cause ? { ...summaryOf(job), cause } : summaryOf(job);
+      jobs.push(awaitedPartition === undefined ? summary : { ...summary, awaitedPartition });
     }
     return jobs;
   }

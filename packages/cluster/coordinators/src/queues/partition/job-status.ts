@@ -63,6 +63,7 @@ export const heapBytesOf = {
   packedBlock: 350,
   logEntry: 30,
   backlog: 560,
+  cause: 500,
 } as const;
 
 /** The memory of a queue partition, without what it has spilled to disk. */
@@ -100,8 +101,9 @@ export function spillableBytesOf(store: JobStore): number {
 }
 
 /** The memory of the parts that are never spilled, since each has a limit of its own. */
-function fixedBytesOf({ keyWindow, finished, skipped }: JobStore): number {
-  return heapBytesOf.queue + heapBytesOf.logEntry * (keyWindow.log.size + finished.log.size) + skipped.bytes;
+function fixedBytesOf({ keyWindow, finished, skipped, lastCauses }: JobStore): number {
+  const logBytes = heapBytesOf.logEntry * (keyWindow.log.size + finished.log.size);
+  return heapBytesOf.queue + logBytes + heapBytesOf.cause * lastCauses.size + skipped.bytes;
 }
 
 export function statusOf(store: JobStore, times: Timekeeper, end: number, now: Instant): JobsStatus {

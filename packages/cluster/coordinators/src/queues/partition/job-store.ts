@@ -37,6 +37,8 @@ export class JobStore {
   /** The recent deliveries that count against the rate limit per key. They survive a reset of the queue. */
   readonly keyWindow: KeyWindow = new KeyWindow();
   readonly skipped: SkippedJobs = new SkippedJobs();
+  /** By offset, the errors of the unfinished jobs that failed last, oldest first. They are not stored. */
+  readonly lastCauses: Map<number, string> = new Map();
   /** The unfinished jobs. After changing a job's stored fields, call `touch`, or the change is never written. */
   index: JobIndex;
   /** The delayed and blocked jobs that are kept in a compact form, outside `index`. */
@@ -223,6 +225,7 @@ export class JobStore {
     const { views } = this.index;
     this.index = new JobIndex(this.packed, this.keyWindow, this.#refill);
     this.finished.forgetDurations();
+    this.lastCauses.clear();
     for (const view of views) {
       view.restart();
       this.index.views.add(view);
