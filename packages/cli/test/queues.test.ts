@@ -167,7 +167,7 @@ describe("queue", () => {
     expect((await cli("queue pause psuh")).code).toBe(3);
     expect((await cli("queue pause psuh --key ada")).code).toBe(3);
     expect((await cli("queue pause push --key ada")).code).toBe(0);
-    expect((await cli("queue desc push")).out).toMatch(/such as "ada".*`varve queue resume .*--key KEY/);
+    expect((await cli("queue desc push")).out).toMatch(/such as "ada".*`varve queue resume push --key KEY`/);
     expect((await cli("queue resume push --key ada")).code).toBe(0);
     expect((await cli("queue desc push")).out).not.toContain("paused");
     expect((await cli("queue pause push")).code).toBe(0);

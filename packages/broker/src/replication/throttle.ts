@@ -36,7 +36,7 @@ export function outpacedFinding(leader: NodeId, copies: OutpacedCopies): LocalFi
     kind: "throttle-too-low",
     severity: "warning",
     what: `broker ${leader} copies ${what} to broker ${follower} at ${copiedBytesPerSecond} bytes/s, but producers add ${writtenBytesPerSecond} bytes/s, so the copy falls behind`,
-    next: "raise the rate with `varve cluster balance --set-throttle`, or repeat the command that started the move with a higher --throttle",
+    next: "raise the rate with `varve cluster balance --set-throttle`, or start the move again with a higher throttle",
     resources: [],
   };
 }

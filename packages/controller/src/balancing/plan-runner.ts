@@ -156,7 +156,7 @@ export class PlanRunner {
       signal.throwIfAborted();
       const { message } = failureOf(error);
       if (this.#planningObstacle === undefined) logger.warn("the plan cannot go on", { reason: message });
-      return `${causeOf(message)} (repeat the command for details)`;
+      return `${causeOf(message)} (a new preview of the plan has the details)`;
     }
   }
 

@@ -27,7 +27,7 @@ export const securityErrors = {
   RESOURCE_NOT_FOUND: {
     code: 91,
     retriable: false,
-    about: "The user, credential or schedule does not exist. `varve user ls` and `varve schedule ls` list them.",
+    about: "The user, credential, schedule, schema or other resource does not exist. Check its name.",
   },
   UNACCEPTABLE_CREDENTIAL: {
     code: 93,

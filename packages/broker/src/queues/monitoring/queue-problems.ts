@@ -134,7 +134,7 @@ function* ruleProblems(condition: QueueCondition): Iterable<QueueProblem> {
     yield {
       kind: "paused-keys",
       what: `queue ${groupId} has paused keys (${paused.length} now, such as ${JSON.stringify(paused[0]![0].slice(0, 100))})`,
-      next: `${commandAdvice("queue resume", groupId, "--key KEY")} resumes one`,
+      next: `${commandAdvice("queue resume", groupId, "--key", "KEY")} resumes one`,
     };
   if (stalledParent !== undefined && jobs.stalledParents.has(stalledParent.offset)) {
     const { name, offset } = stalledParent;
