@@ -73,6 +73,14 @@ export interface Checkpoint extends Progress {
   readonly step: Step;
 }
 
+/** Holds a replay's checkpoint in memory, for a server. Pass the same object to each run, and to `verifyReplay`. */
+export interface HeldCheckpoint {
+  /** The checkpoint of the last completed write, without its records. */
+  latest?: Checkpoint;
+  /** Whether the target may have records beyond `latest`. The replay must then not run again. */
+  isInDoubt?: boolean;
+}
+
 interface Header extends Omit<Checkpoint, "step"> {
   readonly version: number;
   /** The name of the source topic, if the step omits records. `range.topic` is then `releaseBarrier`. */

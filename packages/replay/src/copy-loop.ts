@@ -86,6 +86,8 @@ export class CopyLoop {
     } finally {
       // Also after an error, so that the next run starts at the record that failed.
       await this.#steps.flush(this.#progress);
+      // A checkpoint in memory keeps no records, so only an empty step can be resumed.
+      if (this.#replay.held?.isInDoubt) await this.#steps.flush(this.#progress);
     }
     invariant(offsetCount(this.#remaining.partitions) === 0, "a replay finishes before the end of its range");
     return this.#progress;

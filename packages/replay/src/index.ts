@@ -1,6 +1,6 @@
 // Replays and compares ranges of topics. See docs/replay.md.
 
-export type { RejectedRecord, ReplayCounts } from "./checkpoint.ts";
+export type { HeldCheckpoint, RejectedRecord, ReplayCounts } from "./checkpoint.ts";
 export type { ReplayOptions, ReplayPorts } from "./context.ts";
 export { type DiffOptions, diffTopics } from "./diff/compare.ts";
 export type { Difference, DiffReport, FieldDifference, RecordLocation } from "./diff/report.ts";

@@ -18,7 +18,7 @@ import { outputTarget } from "./targets/json-lines.ts";
 import type { Target } from "./targets/target.ts";
 import { topicTarget } from "./targets/topic.ts";
 
-export interface Replay extends StateLookup, StateLocation, Pick<ReplayOptions, "repairSizeMax"> {
+export interface Replay extends StateLookup, StateLocation, Pick<ReplayOptions, "repairSizeMax" | "held"> {
   readonly filter: SelectionFilter | undefined;
 }
 
@@ -41,7 +41,7 @@ export async function identifyReplay(context: Context, spec: ReplaySpec, options
   const idOf = (parts: readonly unknown[]) => new Hash().text(JSON.stringify(parts)).value.toString(16);
   const lookup = { ...context, spec, ports, source, target, specId: idOf(identity) };
   const location = await locateState(lookup, idOf([clusterId, ...identity]));
-  return { ...lookup, ...location, filter, repairSizeMax: options.repairSizeMax };
+  return { ...lookup, ...location, filter, repairSizeMax: options.repairSizeMax, held: options.held };
 }
 
 /** Returns the fields by which a checkpoint that is saved now names its replay. */
@@ -52,15 +52,15 @@ export function labelOf({ varve, specId, spec, target }: Replay): Partial<Checkp
 
 /**
  * Loads a replay's checkpoint. A finished replay whose source or target has been deleted counts as never run.
- * @throws {ReplayError} "stale" for an unfinished one.
+ * @throws {ReplayError} "stale" for an unfinished one, and for a checkpoint in memory.
  */
 export async function findCheckpoint(replay: Replay): Promise<Checkpoint | undefined> {
   const { varve, ports, statePath, source, target } = replay;
-  const saved = statePath === undefined ? undefined : await loadCheckpoint(ports, statePath, varve);
+  const saved = statePath === undefined ? replay.held?.latest : await loadCheckpoint(ports, statePath, varve);
   if (saved === undefined) return undefined;
   const isSourceGone = saved.range.topicId !== source.topicId;
   if (!isSourceGone && !(await target.isGone?.(saved.step))) return saved;
-  if (saved.isFinished) return undefined;
+  if (saved.isFinished && replay.held === undefined) return undefined;
   throw new ReplayError(
     "stale",
     `${isSourceGone ? `topic ${source.name}` : target.label} was deleted after this replay started`,

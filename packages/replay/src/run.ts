@@ -18,6 +18,8 @@ import { type TypedReplaySpec, untypedSpec } from "./typed.ts";
 import { compactionWarnings, rejectionWarnings } from "./warnings.ts";
 
 export interface RunOptions extends ReplayOptions {
+  /** Like `signal`, but lets the writes to a topic finish, so that the last progress is exact. */
+  readonly stop?: AbortSignal | undefined;
   /** Called once with the replay's plan, before the target is changed. */
   readonly onPlan?: ((plan: ReplayPlan) => void) | undefined;
   /** Called after each checkpointed write to the target: at least once a second while records flow. */
@@ -58,7 +60,9 @@ export async function runReplay<T extends TopicRef>(
   const spec = untypedSpec(given);
   const failure = new AbortController();
   const signal = options.signal === undefined ? failure.signal : anySignal([failure.signal, options.signal]);
-  const replay = await identifyReplay({ varve, signal, onWait: options.onWait }, spec, options);
+  // The target keeps `signal`, and all else also ends at a stop.
+  const identified = await identifyReplay({ varve, signal, onWait: options.onWait }, spec, options);
+  const replay = { ...identified, signal: options.stop === undefined ? signal : anySignal([signal, options.stop]) };
   const { ports, statePath, filter, target } = replay;
   let held: DiskLock | undefined;
   await using _unlock = { [Symbol.asyncDispose]: async () => held?.release() };

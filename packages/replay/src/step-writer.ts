@@ -92,7 +92,9 @@ export class StepWriter {
 
   async #write(checkpoint: Checkpoint): Promise<void> {
     const { step, counts, range } = checkpoint;
+    const { held } = this.#replay;
     this.#unwritten = checkpoint;
+    if (held !== undefined) held.isInDoubt = step.chunks.length > 0;
     try {
       await this.sink.write?.(step);
       this.#unwritten = undefined;
@@ -100,6 +102,7 @@ export class StepWriter {
       if (hasCode(error, "OUT_OF_ORDER_SEQUENCE_NUMBER")) await this.#replay.target.checkWritten?.(step, false);
       throw error;
     }
+    if (held !== undefined) held.latest = { ...checkpoint, step: { state: step.state, chunks: [] } };
     const total = offsetCount(range.partitions);
     const remaining = offsetCount(checkpoint.remaining);
     this.#options.onProgress?.({ ...counts, total, remaining, timeLeftMs: this.#timeLeftMs(remaining) });

@@ -22,7 +22,10 @@ import { isCompacted, readConfig } from "./targets/topic.ts";
 import { outputRange, type TopicState } from "./targets/topic-state.ts";
 import { type TypedReplaySpec, untypedSpec } from "./typed.ts";
 
-type VerifyOptions = ReplayOptions & Omit<DiffOptions, "timestamps">;
+interface VerifyOptions extends ReplayOptions, Omit<DiffOptions, "timestamps"> {
+  /** Reports as extra what other writers have added to the target since the replay began. */
+  readonly includesOthers?: boolean | undefined;
+}
 
 /**
  * Compares a replay's target topic with its source range. Ignores newer source records and other
@@ -59,7 +62,8 @@ export async function verifyReplay<T extends TopicRef>(
     return { range: kept, expired: new Map(lost) };
   };
   const state = saved.step.state as TopicState;
-  const { topicId, producerId, joinsKeys, partitions: states } = state;
+  const { topicId, joinsKeys, partitions: states } = state;
+  const producerId = options.includesOthers ? undefined : state.producerId;
   const ends = await logBounds(replay, topic, "latest", [...states.keys()]);
   const partitions = states.map(({ start }, partition) => ({ partition, from: start, until: ends[partition]! }));
   const copiesFrom = topicId === saved.range.topicId ? states.map(({ start }) => start) : [];

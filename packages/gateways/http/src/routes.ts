@@ -8,7 +8,6 @@ import { clusterRoutes } from "./routes/cluster.ts";
 import { connectionRoutes } from "./routes/connections.ts";
 import { consoleRoutes } from "./routes/console.ts";
 import { deadLetterRoutes } from "./routes/dead-letters.ts";
-import { diffRoute } from "./routes/diff.ts";
 import { groupRoutes } from "./routes/groups.ts";
 import { historyRoutes } from "./routes/history.ts";
 import { mirrorRoutes } from "./routes/mirrors.ts";
@@ -62,7 +61,6 @@ export const routeModules: readonly RouteModule[] = [
   scheduleRoutes,
   transactionRoutes,
   replayRoutes,
-  diffRoute,
 
   // Access control
   userRoutes,

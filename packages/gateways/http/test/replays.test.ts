@@ -136,6 +136,48 @@ test("a run with a plan writes the plan's records, once", async () => {
   });
 });
 
+test("a replay that is stopped and resumed again and again counts and writes each record once", async () => {
+  await varve.admin.createTopic({ name: "busy", partitions: 3 });
+  const send = (count: number) =>
+    varve.send(
+      "busy",
+      Array.from({ length: count }, (_, id) => ({ partition: id % 3, value: `${id}` })),
+    );
+  await send(3_000);
+  const spec = { topic: "busy", to: { topic: "resumed" }, filter: "offset % 2 == 0", rate: 1_000 };
+  const { id } = (await call("POST /v1/replays", spec)).json;
+  const post = async (action: string) => (await call(`POST /v1/replays/${id}/${action}`)).json;
+  for (let written = 0, stops = 0; stops < 5; stops += 1) {
+    await expect.poll(async () => (await runOf(call, id)).progress.written, patiently).toBeGreaterThan(written);
+    const run = await post("cancel");
+    written = run.progress.written;
+    const ends = await varve.admin.listOffsets("resumed", "latest");
+    expect(written).toBe(ends.reduce((sum, { offset }) => sum + offset!, 0));
+    expect(run.nextOffsets.map((next) => Math.ceil(next / 2))).toEqual(ends.map(({ offset }) => offset));
+    expect(await post("diff")).toMatchObject({ missing: 1_500 - written, extra: 0 });
+    await send(30);
+    const states = (await Promise.all([post("resume"), post("resume")])).map(({ state, status }) => state ?? status);
+    expect(states.sort()).toEqual([409, "running"]);
+  }
+  await expect
+    .poll(() => runOf(call, id), patiently)
+    .toMatchObject({ state: "finished", canResume: false, progress: { written: 1_500 } });
+  expect(await post("diff")).toMatchObject({ equal: true, targetRecords: 1_500 });
+  await varve.admin.deleteTopic("resumed");
+  await varve.admin.createTopic({ name: "resumed" });
+  expect(await post("diff")).toMatchObject({ status: 409, detail: expect.stringContaining("was deleted") });
+});
+
+test("a run whose write has failed cannot resume", async () => {
+  await varve.admin.createTopic({ name: "old", partitions: 1 });
+  await varve.admin.createTopic({ name: "recent", config: { "message.timestamp.before.max.ms": "1000" } });
+  await varve.send("old", { value: "a", timestamp: Date.now() - 60_000 });
+  const { id } = (await call("POST /v1/replays", { topic: "old", to: { topic: "recent" } })).json;
+  await expect.poll(() => runOf(call, id), patiently).toMatchObject({ state: "failed", canResume: false });
+  expect((await call(`POST /v1/replays/${id}/resume`)).status).toBe(409);
+  expect((await call(`POST /v1/replays/${id}/diff`)).json.missing).toBe(1);
+});
+
 test("a replay that is posted twice at once runs once, and can be started again after its end", async () => {
   const spec = into("twice", { from: "-1h", rate: 0.001 });
   const responses = await Promise.all([spec, { ...spec, until: "end" }].map((body) => call("POST /v1/replays", body)));

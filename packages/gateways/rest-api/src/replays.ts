@@ -91,6 +91,8 @@ export const replayPlanSchema = object(
 const plan = { ...replayPlanSchema, description: "A plan for this request. The run has exactly its range, or fails." };
 export const replayStartSchema = object(required, { ...requestOptions, plan });
 
+export const replayParams = object({ id: text("The replay's id.", { minLength: 1 }) });
+
 export type ReplayRun = Static<typeof replayRunSchema>;
 export const replayRunSchema = object(
   {
@@ -104,7 +106,9 @@ export const replayRunSchema = object(
     progress: object({
       total: integer("Offsets in the range."),
       remaining: integer(),
-      written: integer("Records that the target has acknowledged. After a cancel or a failure it may hold more."),
+      written: integer(
+        "Records that the target has acknowledged. If the run has ended and cannot resume, it may hold more.",
+      ),
       bytes: integer(),
       filtered: integer(),
       expired: integer(),
@@ -114,6 +118,8 @@ export const replayRunSchema = object(
     error: anyOf(problemRef, unchecked<null>({ type: "null" })),
   },
   {
+    canResume: boolean("The replay into a topic is unfinished, and the target has exactly the records in `written`."),
+    nextOffsets: array(integer(), "With a topic as target: where each partition of the plan continues."),
     warnings: array(text(), "Why the target may be incomplete. Those on compaction appear when the replay finishes."),
   },
 );

@@ -120,6 +120,7 @@ export async function compare(
     const warning = filter?.warning();
     if (warning !== undefined) report.notes.push(`In ${range.topic}, ${warning}.`);
   }
+  if (report.sourceRecords === 0) report.notes.push(`No record of ${source.range.topic} is selected.`);
   const decodable: number[] = [];
   for (const [rereads, buckets] of groups.entries()) {
     if (!orderChecked && !options.countsAll && rereads >= rereadsMax && report.differences.length >= limit) {

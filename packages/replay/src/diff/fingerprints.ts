@@ -11,7 +11,7 @@ export interface Side {
   readonly range: TopicRange;
   readonly filter?: SelectionFilter | undefined;
   /** If set, only this producer's records are compared. */
-  readonly producerId?: number;
+  readonly producerId?: number | undefined;
   /** If set, only the selected records that pass this test are compared. */
   readonly isCompared?: (record: Fingerprint) => boolean;
   /** Whether the records were partitioned by key, and so may be in other partitions than on the other side. */

@@ -18,6 +18,7 @@ export async function run(invocation: Invocation<ReadFlags & typeof diffFlags & 
     topic: args[1]!,
     from: targetBound("--target-from", flags["target-from"], from),
     until: targetBound("--target-until", flags["target-until"], until),
+    where: flags["target-where"] ?? source.where,
     handledBy: undefined,
   };
   const options = { timestamps: flags.timestamps, limit: flags.limit, signal };

@@ -33,5 +33,7 @@ export const runningReplaysMax = 4;
 export const runningReplaysPerUserMax = 2;
 /** The most ended replays that a node remembers. Beyond that, it forgets the oldest of the user who has most. */
 export const endedReplaysMax = 100;
+/** How long a cancelled replay may take to finish the writes that it has begun. */
+export const replayStopMsMax = 10_000;
 /** The longest that a replay may run before it is stopped. */
 export const replayMsMax = 86_400_000;

@@ -1,35 +1,61 @@
-// The replays that run on this node, and the latest that have ended. They live only in memory:
-// a replay keeps no checkpoint here, and a restart forgets it.
+// The replays that run on this node, and the latest that have ended. They and their checkpoints live
+// only in memory, so a restart forgets them.
 
 import { compileBoundedFilter } from "@varve/gateway";
 import { ClusterError, uuidToText } from "@varve/model";
-import { type ReplayOptions, type ReplayPlan, type ReplayProgress, type ReplaySpec, runReplay } from "@varve/replay";
+import {
+  type HeldCheckpoint,
+  type ReplayOptions,
+  type ReplayPlan,
+  type ReplayProgress,
+  type ReplaySpec,
+  runReplay,
+} from "@varve/replay";
 import type { Problem, ReplayRequest } from "@varve/rest-api";
 import { formatAddress, plaintextConnection } from "@varve/runtime";
 import type { Principal } from "@varve/security";
 import type { Caller } from "../access/caller.ts";
-import { endedReplaysMax, replayMsMax, runningReplaysMax, runningReplaysPerUserMax } from "../admin/limits.ts";
+import {
+  endedReplaysMax,
+  replayMsMax,
+  replayStopMsMax,
+  runningReplaysMax,
+  runningReplaysPerUserMax,
+} from "../admin/limits.ts";
 import type { AppContext } from "../context.ts";
 import { HttpError, problemOf } from "../problem.ts";
 import { rethrowAsProblem } from "./selection.ts";
 
 export interface Run {
   readonly id: string;
-  readonly owner: Principal;
-  readonly holder: string;
+  /** The user, as logged in at the latest start or resume. */
+  owner: Principal;
+  holder: string;
   /** The replay request, as the caller sent it. */
   readonly request: ReplayRequest;
+  readonly spec: ReplaySpec;
+  readonly held: HeldCheckpoint;
   readonly startedMs: number;
-  readonly stop: AbortController;
   state: "running" | "finished" | "failed" | "cancelled";
   /** The replay's plan. Undefined while its range is being resolved. */
   plan?: ReplayPlan;
   progress?: ReplayProgress;
-  endedMs?: number;
+  endedMs?: number | undefined;
   warning?: string | undefined;
   /** Why the target may be incomplete: the warnings of the plan, and later those of the result. */
   warnings?: readonly string[] | undefined;
-  error?: Problem;
+  error?: Problem | undefined;
+}
+
+interface Execution {
+  /** Ends the replay after the writes that it has begun. */
+  readonly stop: AbortController;
+  /** Ends it at once. */
+  readonly abort: AbortController;
+}
+
+export function canResume({ state, held }: Run): boolean {
+  return (state === "cancelled" || state === "failed") && held.isInDoubt === false;
 }
 
 /** Bounds what one caller's replay costs this node. */
@@ -41,18 +67,18 @@ export class ReplayRuns {
   readonly #context: AppContext;
   /** The running and remembered replays, oldest first. */
   readonly #runs = new Set<Run>();
-  /** For each running replay, a promise of its end, which never rejects. */
-  readonly #endings = new Map<Run, Promise<void>>();
+  /** The running replays, each with a promise of its end, which never rejects. */
+  readonly #running = new Map<Run, Execution & { readonly ending: Promise<void> }>();
 
   constructor(context: AppContext) {
     this.#context = context;
     const { metrics } = context.gateway.ports;
     metrics.gauge(
       { name: "varve_http_replays", help: "Running replays that were started over HTTP." },
-      () => this.#endings.size,
+      () => this.#running.size,
     );
     context.draining.addEventListener("abort", () => {
-      for (const { stop } of this.#endings.keys()) stop.abort(context.draining.reason);
+      for (const { abort } of this.#running.values()) abort.abort(context.draining.reason);
     });
   }
 
@@ -72,43 +98,51 @@ export class ReplayRuns {
    */
   async start(caller: Caller, spec: ReplaySpec, request: ReplayRequest): Promise<Run> {
     const { clock, entropy } = this.#context.gateway.ports;
-    const { principal: owner, holder, expiresMs = Number.POSITIVE_INFINITY } = caller;
+    const { principal: owner, holder } = caller;
+    const [id, startedMs] = [uuidToText(entropy.bytes(16)), Math.floor(clock.wallMs())];
+    return this.#launch(caller, { id, owner, holder, request, spec, held: {}, startedMs, state: "running" });
+  }
+
+  /** Continues a replay after its last written record. Resolves and throws like `start`. */
+  async resume(caller: Caller, run: Run): Promise<Run> {
+    if (canResume(run)) return this.#launch(caller, run);
+    throw new HttpError(409, "INVALID_REQUEST", `this replay is ${run.state}, and cannot be resumed`, {
+      advice: "A diff shows what the target has.",
+    });
+  }
+
+  /** Cancels a replay, and resolves when it has ended. */
+  async cancel(run: Run): Promise<void> {
+    const running = this.#running.get(run);
+    if (running === undefined) return;
+    running.stop.abort(cancellation);
+    const timer = this.#context.gateway.ports.clock.setTimer(replayStopMsMax, () => running.abort.abort(cancellation));
+    await running.ending;
+    timer.cancel();
+  }
+
+  #launch({ holder, principal: owner, expiresMs = Number.POSITIVE_INFINITY }: Caller, run: Run): Promise<Run> {
     this.#admit(holder);
-    const id = uuidToText(entropy.bytes(16));
-    const run: Run = {
-      id,
-      owner,
-      holder,
-      request,
-      startedMs: Math.floor(clock.wallMs()),
-      stop: new AbortController(),
-      state: "running",
-    };
+    const execution = { stop: new AbortController(), abort: new AbortController() };
     const planned = Promise.withResolvers<Run>();
-    this.#runs.add(run);
-    const ending = this.#execute(run, spec, expiresMs, () => planned.resolve(run))
+    this.#runs.add(Object.assign(run, { owner, holder, state: "running", endedMs: undefined, error: undefined }));
+    const ending = this.#execute(run, execution, expiresMs, () => planned.resolve(run))
       .catch(rethrowAsProblem)
       .then(
         () => this.#end(run, undefined),
         (error: unknown) => {
           planned.reject(error);
-          this.#end(run, error);
+          this.#end(run, execution.abort.signal.reason ?? execution.stop.signal.reason ?? error);
         },
       );
-    this.#endings.set(run, ending);
+    this.#running.set(run, { ...execution, ending });
     return planned.promise;
-  }
-
-  /** Cancels a replay, and resolves when it has ended. */
-  async cancel(run: Run): Promise<void> {
-    run.stop.abort(cancellation);
-    await this.#endings.get(run);
   }
 
   #admit(holder: string): void {
     this.#context.draining.throwIfAborted();
-    const own = [...this.#endings.keys()].filter((run) => run.holder === holder).length;
-    if (own < runningReplaysPerUserMax && this.#endings.size < runningReplaysMax) return;
+    const own = [...this.#running.keys()].filter((run) => run.holder === holder).length;
+    if (own < runningReplaysPerUserMax && this.#running.size < runningReplaysMax) return;
     const running = own < runningReplaysPerUserMax ? `${runningReplaysMax} replays` : `${own} replays of ${holder}`;
     throw new HttpError(429, "THROTTLING_QUOTA_EXCEEDED", `${running} are running on this node, which is the limit`, {
       advice: "Wait for one to end, cancel one, or use another node or `varve replay run`.",
@@ -116,22 +150,22 @@ export class ReplayRuns {
   }
 
   /** Rejects a replay that is already running here, for any user, and a plan that has been run here. */
-  #rejectRepeat({ id, resolved }: ReplayPlan, isPlanned: boolean): void {
-    for (const { plan, state } of this.#runs) {
-      const isSamePlan = isPlanned && plan?.resolved.resolvedAtMs === resolved.resolvedAtMs;
+  #rejectRepeat(run: Run, { id, resolved }: ReplayPlan): void {
+    for (const { plan, state } of [...this.#runs].filter((other) => other !== run)) {
+      const isSamePlan = run.spec.plan !== undefined && plan?.resolved.resolvedAtMs === resolved.resolvedAtMs;
       if (plan?.id !== id || (state !== "running" && !isSamePlan)) continue;
       const [problem, advice] =
         state === "running"
           ? ["the same replay is already running on this node", "Wait for it to end, or cancel it."]
           : ["this plan has already been run on this node", "To write its records again, make a new plan."];
-      throw new HttpError(409, "DUPLICATE_RESOURCE", problem, { advice: `${advice} GET /v1/replays lists your runs.` });
+      throw new HttpError(409, "DUPLICATE_RESOURCE", problem, { advice });
     }
   }
 
-  async #execute(run: Run, spec: ReplaySpec, expiresMs: number, onPlanned: () => void): Promise<void> {
+  async #execute(run: Run, { stop, abort }: Execution, expiresMs: number, onPlanned: () => void): Promise<void> {
     const { gateway, options } = this.#context;
     const { clock, logger } = gateway.ports;
-    const { owner, stop } = run;
+    const { owner, spec, held } = run;
 
     // The request's session ends with its connection. This one reports the user's removal for the whole run.
     const connection = {
@@ -141,26 +175,28 @@ export class ReplayRuns {
       relayed: owner,
     };
     const gate = options.gatekeeper.accept(connection, (cause) =>
-      stop.abort(new ClusterError("SASL_AUTHENTICATION_FAILED", cause)),
+      abort.abort(new ClusterError("SASL_AUTHENTICATION_FAILED", cause)),
     );
     using _gate = { [Symbol.dispose]: () => gate.close() };
     const { ended } = gate.implicitSession();
-    ended.addEventListener("abort", () => stop.abort(ended.reason));
+    ended.addEventListener("abort", () => abort.abort(ended.reason));
 
     const loginMs = Math.max(0, expiresMs - clock.wallMs());
     const overdue =
       loginMs < replayMsMax
         ? new ClusterError("SASL_AUTHENTICATION_FAILED", "the login that started the replay has expired")
         : new ClusterError("REQUEST_TIMED_OUT", `the replay has run for ${replayMsMax} ms, which is the limit`);
-    const timer = clock.setTimer(Math.min(loginMs, replayMsMax), () => stop.abort(overdue));
+    const timer = clock.setTimer(Math.min(loginMs, replayMsMax), () => abort.abort(overdue));
     using _timer = { [Symbol.dispose]: () => timer.cancel() };
 
     using lease = await gateway.acquire(owner);
     const { filterWarning, warnings } = await runReplay(lease.varve, spec, {
-      signal: stop.signal,
+      signal: abort.signal,
+      stop: stop.signal,
+      held,
       ...replayLimits,
       onPlan: (plan) => {
-        this.#rejectRepeat(plan, spec.plan !== undefined);
+        this.#rejectRepeat(run, plan);
         run.plan = plan;
         run.warnings = plan.warnings;
         logger.info("replay started", {
@@ -182,13 +218,13 @@ export class ReplayRuns {
 
   #end(run: Run, error: unknown): void {
     const { clock, logger } = this.#context.gateway.ports;
-    this.#endings.delete(run);
+    this.#running.delete(run);
     if (run.plan === undefined) return void this.#runs.delete(run);
     run.endedMs = Math.floor(clock.wallMs());
-    run.state = error === undefined ? "finished" : run.stop.signal.reason === cancellation ? "cancelled" : "failed";
+    run.state = error === undefined ? "finished" : error === cancellation ? "cancelled" : "failed";
     const fields = { id: run.id, state: run.state, written: run.progress?.written ?? 0 };
     if (run.state === "failed") {
-      run.error = problemOf(run.stop.signal.reason ?? error);
+      run.error = problemOf(error);
       logger.warn("replay ended", { ...fields, error: error instanceof Error ? error : String(error) });
     } else logger.info("replay ended", fields);
     this.#forgetOldest();

@@ -29,8 +29,8 @@ export function toSelection(caller: Caller, body: ReplayRange, nowMs: number): S
 
 const badRequest = [400, "INVALID_REQUEST", "Correct the request. Nothing was changed."] as const;
 const problems: { readonly [Kind in ReplayErrorKind]?: readonly [status: number, code: ErrorCode, advice: string] } = {
-  "not-found": [404, "GROUP_ID_NOT_FOUND", "GET /v1/groups lists the groups with their topics."],
-  expired: [409, "OFFSET_OUT_OF_RANGE", "Set skipExpired to continue with the records that are left."],
+  "not-found": [404, "GROUP_ID_NOT_FOUND", "Check the group's name, and that it reads this topic."],
+  expired: [409, "OFFSET_OUT_OF_RANGE", "Choose a later start, or choose to skip deleted records."],
   locked: [409, "DUPLICATE_RESOURCE", "Nothing was changed."],
   stale: [409, "INCONSISTENT_TOPIC_ID", "Start the replay again."],
   "outdated-plan": [409, "INCONSISTENT_TOPIC_ID", "Make a new plan. Nothing was changed."],

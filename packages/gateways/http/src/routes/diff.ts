@@ -1,10 +1,13 @@
-// POST /v1/replays/diff: compares the keys, values, headers and order of two ranges.
+// Compares the keys, values, headers and order of two ranges, or of a replay's range and its target.
 
+import type { Varve } from "@varve/client";
 import { compileBoundedFilter } from "@varve/gateway";
-import { diffTopics } from "@varve/replay";
-import { boolean, diffSchema, integer, object, replayRangeSchema, responses } from "@varve/rest-api";
+import { type DiffOptions, type DiffReport, diffTopics, verifyReplay } from "@varve/replay";
+import { boolean, diffSchema, integer, object, replayParams, replayRangeSchema, responses } from "@varve/rest-api";
+import type { Caller } from "../access/caller.ts";
 import { LongRequests } from "../admin/long-requests.ts";
 import type { App, AppContext } from "../context.ts";
+import type { Run } from "../replays/runs.ts";
 import { rethrowAsProblem, toSelection } from "../replays/selection.ts";
 
 /**
@@ -27,20 +30,21 @@ const schema = {
   response: responses({ 200: diffSchema }),
 };
 
-export function diffRoute(app: App, { gateway }: AppContext): void {
+const runSchema = {
+  operationId: "diffReplay",
+  summary: "Compare a replay's range with all that its target has gained since the replay began",
+  tags: ["replay"],
+  params: replayParams,
+  response: schema.response,
+};
+
+export function diffRoutes(app: App, { gateway }: AppContext, findRun: (caller: Caller, id: string) => Run): void {
   const diffs = new LongRequests("diff", "Compare a shorter range or fewer partitions, or use `varve replay diff`.");
-  app.post("/v1/replays/diff", { schema }, async ({ caller, body }) => {
-    const nowMs = gateway.ports.clock.wallMs();
-    const [source, target] = [toSelection(caller, body.source, nowMs), toSelection(caller, body.target, nowMs)];
+
+  async function respond(caller: Caller, diff: (varve: Varve, options: DiffOptions) => Promise<DiffReport>) {
     const varve = await caller.client();
-    const options = {
-      timestamps: body.timestamps,
-      limit: body.limit,
-      window: windowRecords,
-      compileFilter: compileBoundedFilter,
-    };
     const report = await diffs
-      .run(caller, (signal) => diffTopics(varve, source, target, { ...options, signal }))
+      .run(caller, (signal) => diff(varve, { window: windowRecords, compileFilter: compileBoundedFilter, signal }))
       .catch(rethrowAsProblem);
     return {
       ...report,
@@ -50,5 +54,18 @@ export function diffRoute(app: App, { gateway }: AppContext): void {
         target: each.target ?? null,
       })),
     };
+  }
+
+  app.post("/v1/replays/diff", { schema }, async ({ caller, body: { timestamps, limit, ...body } }) => {
+    const nowMs = gateway.ports.clock.wallMs();
+    const [source, target] = [toSelection(caller, body.source, nowMs), toSelection(caller, body.target, nowMs)];
+    return respond(caller, (varve, options) => diffTopics(varve, source, target, { ...options, timestamps, limit }));
+  });
+
+  app.post("/v1/replays/:id/diff", { schema: runSchema }, async ({ caller, params }) => {
+    const { spec, held } = findRun(caller, params.id);
+    return respond(caller, (varve, options) =>
+      verifyReplay(varve, { ...spec, skipExpired: true }, { ...options, held, includesOthers: true }),
+    );
   });
 }

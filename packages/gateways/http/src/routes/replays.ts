@@ -1,16 +1,16 @@
-// /v1/replays: plan, start, follow and cancel replays. The target is a topic or a group.
+// /v1/replays: plan, start, follow, cancel and resume replays. The target is a topic or a group.
 
 import { cancelRepair, planReplay, ReplayError, type ReplaySpec } from "@varve/replay";
 import {
   array,
   object,
   type ReplayRequest,
+  replayParams,
   replayPlanRequestSchema,
   replayPlanSchema,
   replayRunSchema,
   replayStartSchema,
   responses,
-  text,
 } from "@varve/rest-api";
 import type { Caller } from "../access/caller.ts";
 import { LongRequests } from "../admin/long-requests.ts";
@@ -18,13 +18,13 @@ import { requirePermission } from "../admin/permissions.ts";
 import type { App, AppContext } from "../context.ts";
 import { HttpError } from "../problem.ts";
 import { describePlan, parsePlan } from "../replays/plans.ts";
-import { ReplayRuns, type Run, replayLimits } from "../replays/runs.ts";
+import { canResume, ReplayRuns, type Run, replayLimits } from "../replays/runs.ts";
 import { rethrowAsProblem, toSelection } from "../replays/selection.ts";
+import { diffRoutes } from "./diff.ts";
 
 const tags = ["replay"];
-const params = object({ id: text("The replay's id.", { minLength: 1 }) });
 /** What the routes for one replay have in common. */
-const oneRun = { tags, params, response: responses({ 200: replayRunSchema }) };
+const oneRun = { tags, params: replayParams, response: responses({ 200: replayRunSchema }) };
 
 export function replayRoutes(app: App, context: AppContext): void {
   const { nodeId, ports } = context.gateway;
@@ -44,7 +44,8 @@ export function replayRoutes(app: App, context: AppContext): void {
     });
   }
 
-  function describe({ id, request, plan, state, startedMs, endedMs, progress, warning, warnings = [], error }: Run) {
+  function describe(run: Run) {
+    const { id, request, plan, state, startedMs, endedMs, progress, warning, warnings = [], error, held } = run;
     const { total, remaining } = plan!;
     const totals = progress ?? { total, remaining, written: 0, bytes: 0, filtered: 0, expired: 0 };
     const timeLeftMs = state === "running" ? (progress?.timeLeftMs ?? null) : null;
@@ -58,6 +59,8 @@ export function replayRoutes(app: App, context: AppContext): void {
       startedMs,
       endedMs: endedMs ?? null,
       ...details,
+      canResume: canResume(run),
+      ...(held.latest && { nextOffsets: held.latest.remaining.map(({ from }) => from) }),
     };
   }
 
@@ -134,6 +137,14 @@ export function replayRoutes(app: App, context: AppContext): void {
       return describe(run);
     },
   );
+
+  app.post(
+    "/v1/replays/:id/resume",
+    { schema: { operationId: "resumeReplay", summary: "Continue a stopped replay into a topic", ...oneRun } },
+    async ({ caller, params: { id } }) => describe(await runs.resume(caller, find(caller, id))),
+  );
+
+  diffRoutes(app, context, find);
 }
 
 function toTarget(caller: Caller, { topic, group, newKeys }: ReplayRequest["to"]): ReplaySpec["to"] {

@@ -165,7 +165,14 @@ test.for(rows.filter(({ rule }) => rule.needs === "ownership"))(
     expect(status).toBe(route.includes(":id") ? 404 : 200);
     expect(text).not.toContain(target.topic);
     expect((await admin(`GET ${location}`)).json.state).toBe("running");
-    expect(await admin(line)).toMatchObject({ status: 200, text: expect.stringContaining(target.topic) });
+    if (/resume|diff/.test(route)) {
+      await expect
+        .poll(async () => (await admin(`GET ${location}`)).json.progress.written, { timeout: 60_000 })
+        .toBe(1);
+      await admin(`POST ${location}/cancel`);
+    }
+    const shown = route.endsWith("diff") ? "sourceRecords" : target.topic;
+    expect(await admin(line)).toMatchObject({ status: 200, text: expect.stringContaining(shown) });
     await admin(`POST ${location}/cancel`);
   },
 );

@@ -236,4 +236,6 @@ export const rules: Readonly<Record<string, Rule | readonly Rule[]>> = {
   "GET /v1/replays": { needs: "ownership" },
   "GET /v1/replays/:id": { needs: "ownership" },
   "POST /v1/replays/:id/cancel": { needs: "ownership" },
+  "POST /v1/replays/:id/resume": { needs: "ownership" },
+  "POST /v1/replays/:id/diff": { needs: "ownership" },
 };
