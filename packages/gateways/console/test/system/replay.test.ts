@@ -1,37 +1,82 @@
 // The console's replays and diffs, in a browser against three nodes.
 
-import { expect, test } from "vitest";
+import { setTimeout } from "node:timers/promises";
+import { expect, onTestFinished, test } from "vitest";
 import { patience, startBrowser } from "../../../../../test/support/clients/browser.ts";
 import { orders, startNodes } from "./cluster.ts";
 
-const { varve, url } = await startNodes();
+const { varve, supervisor, url } = await startNodes();
 const open = await startBrowser(url);
 await varve.admin.createTopic({ name: "orders", partitions: 3 });
 await varve.send("orders", orders(300));
 
-test("a replay is planned, run and compared with its source", async () => {
+/** Creates a topic with `count` orders, and goes on writing to it until the test ends. */
+async function startLiveTopic(name: string, count: number): Promise<void> {
+  await varve.admin.createTopic({ name, partitions: 3 });
+  await varve.send(name, orders(count));
+  let isOver = false;
+  const writing = (async () => {
+    for (let id = count; !isOver; id += 3) await Promise.all([varve.send(name, orders(3, id)), setTimeout(50)]);
+  })();
+  onTestFinished(() => {
+    isOver = true;
+    return writing;
+  });
+}
+
+const endsOf = async (topic: string) => (await varve.admin.listOffsets(topic, "latest")).map(({ offset }) => offset!);
+const sizeOf = async (topic: string) => (await endsOf(topic)).reduce((sum, end) => sum + end, 0);
+
+test.each([
+  { source: "recent", filter: 'value.city == "Oslo"' },
+  { source: "late", filter: "offset >= 50" },
+])("a replay of a live topic with the filter $filter matches its source", async ({ source, filter }) => {
+  await startLiveTopic(source, 300);
+  await varve.admin.createTopic({ name: `${source}.copy`, partitions: 3 });
+  await varve.send(`${source}.copy`, { value: "before the replay" });
+  const screen = await open(`/replay?source=${source}&target=${source}.copy&from=-2h&filter=${filter}`);
+  await screen.click("Plan");
+  await screen.click("Run replay");
+  await screen.sees("finished");
+  await screen.click("Diff with source");
+  await screen.sees("The topics match.");
+});
+
+test("a diff shows a stray record in the target of a filtered replay, and calls no empty selection a match", async () => {
   const screen = await open("/replay");
+  await screen.fill({
+    "Source topic": " orders ",
+    "Target topic": "orders.oslo ",
+    "Filter (CEL)": 'value.city == "Oslo"',
+  });
+  await screen.click("Plan");
+  await screen.sees("up to 300 records to orders.oslo");
+  await screen.screenshotWidths("replay-plan");
+  await screen.click("Run replay");
+  await screen.sees("finished");
+  expect([await screen.figure("Written"), await screen.figure("Filtered out")]).toEqual(["60", "240"]);
+  await screen.click("Diff with source");
+  await screen.sees("The topics match.");
+  await varve.send("orders.oslo", { key: "stray", value: '{"city":"Kyoto"}' });
+  await screen.click("Diff with source");
+  await screen.sees("The target has 1 extra record.");
+  await screen.sees("stray", screen.region("Examples"));
+  await screen.screenshotWidths("replay-run-diff");
+
+  await screen.click("Replay");
+  await screen.click("Diff");
   await screen.fill({
     "Source topic": "orders",
     "Target topic": "orders.oslo",
     "Filter (CEL)": 'value.city == "Oslo"',
   });
-  await screen.click("Plan");
-  await screen.sees("up to 300 records to orders.oslo");
-  await screen.screenshot("replay-plan");
-  await screen.click("Run replay");
-  await screen.sees("finished");
-  expect([await screen.figure("Written"), await screen.figure("Filtered out")]).toEqual(["60", "240"]);
-  await screen.click("Diff with source");
-  await screen.click("Compare");
-  await screen.sees("The topics match.");
-  expect(await screen.runCopiedCommand()).toContain("60");
-
-  await varve.send("orders.oslo", { key: "stray", value: '{"city":"Oslo"}' });
   await screen.click("Compare");
   await screen.sees("stray", screen.region("Examples"));
-  expect(await screen.figure("Extra")).toBe("1");
-  await screen.screenshot("replay-diff");
+  await screen.screenshotWidths("replay-diff");
+  await expect(screen.runCopiedCommand()).rejects.toMatchObject({ stdout: expect.stringContaining("1 extra") });
+  await screen.fill({ "Filter (CEL)": 'value.town == "Oslo"', "Target filter (CEL)": 'value.town == "Oslo"' });
+  await screen.click("Compare");
+  await screen.sees("There is nothing to compare.");
 });
 
 test("a replay runs the plan on screen, with its count of matches", async () => {
@@ -58,7 +103,6 @@ test("a replay of what a group handled is compared with the same records", async
   await screen.click("Run replay");
   await screen.sees("finished");
   await screen.click("Diff with source");
-  await screen.click("Compare");
   await screen.sees("The topics match.");
 });
 
@@ -83,16 +127,55 @@ test("a running group is repaired", async () => {
   await run;
 });
 
-test("a slow replay shows its progress and is stopped", async () => {
-  const screen = await open("/replay?source=orders&target=orders.slow&rate=5");
+test("a range with deleted records runs once the user chooses to skip them", async () => {
+  await varve.admin.createTopic({ name: "trimmed", partitions: 1 });
+  await varve.send("trimmed", orders(5));
+  await varve.admin.deleteRecords("trimmed", [{ partition: 0, before: 2 }]);
+  const screen = await open("/replay?source=trimmed&target=trimmed.copy&from=0", /409/);
+  await screen.click("Plan");
+  await screen.sees("choose to skip deleted records");
+  await screen.click("Skip");
+  await screen.click("Plan");
+  await screen.click("Run replay");
+  await screen.sees("finished");
+  expect(await screen.figure("Written")).toBe("3");
+});
+
+test("a stopped replay shows what it has written and where, and resumes there", async () => {
+  await startLiveTopic("paced", 900);
+  const screen = await open("/replay?source=paced&target=paced.copy&rate=200");
   await screen.click("Plan");
   await screen.click("Run replay");
   await expect.poll(() => screen.figure("Written"), patience).not.toBe("0");
-  await screen.screenshot("replay-run");
   await screen.click("Stop replay");
   await screen.sees("cancelled");
+  expect(await screen.figure("Written")).toBe((await sizeOf("paced.copy")).toLocaleString("en"));
+  const column = async (at: number) => (await screen.rows(screen.region("Plan"))).map((row) => Number(row[at]));
+  expect(await column(4)).toEqual(await endsOf("paced.copy"));
+  await screen.screenshotWidths("replay-stopped");
+  await screen.click("Resume replay");
+  await screen.sees("finished");
+  expect(await endsOf("paced.copy")).toEqual(await column(2));
   await screen.click("Replay");
   await screen.click("Runs");
-  await screen.sees("orders → orders.slow");
+  await screen.sees("paced → paced.copy");
   await screen.screenshot("replay-runs");
+});
+
+test("a replay writes each record once although a leader of its source and target is killed", async () => {
+  await startLiveTopic("payments", 900);
+  const screen = await open("/replay?source=payments&target=payments.copy&rate=200");
+  await screen.click("Plan");
+  await screen.click("Run replay");
+  await expect.poll(() => screen.figure("Written"), patience).not.toBe("0");
+  const leadersOf = async (topic: string) =>
+    (await varve.admin.describeTopic(topic)).partitions.map(({ leader }) => leader);
+  const [inSource, inTarget] = [await leadersOf("payments"), await leadersOf("payments.copy")];
+  // Node 1 serves the page and runs the replay.
+  await supervisor.kill([2, 3].find((node) => inSource.includes(node) && inTarget.includes(node))!);
+  expect(await screen.figure("Remaining")).not.toBe("0");
+  await screen.sees("finished");
+  expect(await screen.figure("Written")).toBe((await sizeOf("payments.copy")).toLocaleString("en"));
+  await screen.click("Diff with source");
+  await screen.sees("The topics match.");
 });

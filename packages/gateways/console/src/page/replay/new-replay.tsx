@@ -1,10 +1,10 @@
 // Plans a replay into a topic or a group, and starts it once the user has seen the plan.
 
 import type { ReplayPlan, ReplayRequest, ReplayRun } from "@varve/rest-api";
-import { useState } from "preact/hooks";
-import { request } from "../api/request.ts";
+import { preview, request } from "../api/request.ts";
 import { url } from "../api/url.ts";
 import { useAction } from "../api/use-action.ts";
+import { usePlan } from "../api/use-plan.ts";
 import { navigate } from "../shell/router.ts";
 import { plural } from "../text/format.ts";
 import { optionalNumber, Segmented, TextField } from "../ui/controls.tsx";
@@ -20,10 +20,13 @@ export function NewReplay() {
   const newKeys = (fields.group !== "" && fields.keys === "Renew") || undefined;
   const to = { topic: fields.target || undefined, group: fields.group || undefined, newKeys };
   const spec: ReplayRequest = { ...selection, to, rate: to.group ? undefined : optionalNumber(fields.rate) };
-  const [planned, setPlanned] = useState<{ fields: object; plan: ReplayPlan }>();
-  const plan = planned?.fields === fields ? planned.plan : undefined;
-  const makePlan = async (countMatches: boolean) =>
-    setPlanned({ fields, plan: await request<ReplayPlan>("POST", "/replays/plan", { ...spec, countMatches }) });
+  const makePlan = (countMatches = false) => preview<ReplayPlan>("/replays/plan", { ...spec, countMatches });
+  const { plan, show, submit } = usePlan<ReplayPlan>({
+    inputs: spec,
+    preview: () => makePlan(),
+    apply: async (plan) =>
+      navigate(url`#/replay/runs/${(await request<ReplayRun>("POST", "/replays", { ...spec, plan })).id}`),
+  });
   return (
     <>
       <SelectionForm
@@ -35,7 +38,7 @@ export function NewReplay() {
         submitLabel="Plan"
         action={useAction()}
         command={() => replayCommand(spec, plan !== undefined)}
-        onSubmit={() => makePlan(false)}
+        onSubmit={() => makePlan().then(show)}
       >
         {fields.group === "" ? (
           <TextField label="Records per second" type="number" placeholder="No limit" {...bind("rate")} />
@@ -46,15 +49,15 @@ export function NewReplay() {
           </div>
         )}
       </SelectionForm>
-      {plan && <Plan spec={spec} plan={plan} onCount={() => makePlan(true)} />}
+      {plan && <Plan spec={spec} plan={plan} onCount={() => makePlan(true).then(show)} onRun={submit} />}
     </>
   );
 }
 
-function Plan({ spec, plan, onCount }: { spec: ReplayRequest; plan: ReplayPlan; onCount(): Promise<void> }) {
+type PlanProps = { spec: ReplayRequest; plan: ReplayPlan } & Record<"onCount" | "onRun", () => Promise<unknown>>;
+
+function Plan({ spec, plan, onCount, onRun }: PlanProps) {
   const action = useAction();
-  const start = async () =>
-    navigate(url`#/replay/runs/${(await request<ReplayRun>("POST", "/replays", { ...spec, plan })).id}`);
   // A topic name keeps its case at the start of a sentence.
   const notes = plan.notes.map((note) =>
     note.replace(/^\S+/, (word) => (word === spec.topic || word === spec.to.topic ? `\`${word}\`` : word)),
@@ -75,7 +78,7 @@ function Plan({ spec, plan, onCount }: { spec: ReplayRequest; plan: ReplayPlan; 
         class="primary"
         disabled={plan.total === 0}
         aria-busy={action.isBusy}
-        onClick={() => action.run(start)}
+        onClick={() => action.run(onRun)}
       >
         Run replay
       </button>

@@ -23,6 +23,8 @@ export function PlanScope({ plan: { filter, fromMs, untilMs } }: { plan: ReplayP
   return shown.length === 0 ? null : <Figures figures={Object.fromEntries(shown)} />;
 }
 
-export function PlanTable({ plan }: { plan: ReplayPlan }) {
-  return <Table columns={columns} rows={plan.partitions} empty={<Empty title="The range is empty" />} />;
+export function PlanTable({ plan, nextOffsets }: { plan: ReplayPlan; nextOffsets?: readonly number[] | undefined }) {
+  const next = numberColumn<Range>("Next offset", (range) => nextOffsets![plan.partitions.indexOf(range)]!);
+  const shown = nextOffsets === undefined ? columns : [...columns, next];
+  return <Table columns={shown} rows={plan.partitions} empty={<Empty title="The range is empty" />} />;
 }

@@ -1,16 +1,17 @@
 // The progress of one replay.
 
-import type { ReplayRun } from "@varve/rest-api";
+import type { Diff, ReplayRun } from "@varve/rest-api";
 import { useEffect, useState } from "preact/hooks";
-import { request } from "../api/request.ts";
-import { url, withQuery } from "../api/url.ts";
+import { preview, request } from "../api/request.ts";
+import { url } from "../api/url.ts";
 import { useAction } from "../api/use-action.ts";
 import { useResource } from "../api/use-resource.ts";
 import { count, duration } from "../text/format.ts";
 import { CopyCli } from "../ui/copy-cli.tsx";
 import { Badge, Card, Figures, PageHeader } from "../ui/page.tsx";
-import { Loaded, Notice, ProblemNotice } from "../ui/states.tsx";
+import { Loaded, Notes, Notice, ProblemNotice } from "../ui/states.tsx";
 import { replayCommand, targetName } from "./commands.ts";
+import { DiffResult } from "./compare.tsx";
 import { PlanScope, PlanTable } from "./plan-table.tsx";
 
 const progressMs = 500;
@@ -29,7 +30,15 @@ export function RunScreen({ id }: { id: string }) {
   const resource = useResource<ReplayRun>(url`/replays/${id}`, hasEnded ? undefined : progressMs);
   const run = resource.data;
   useEffect(() => setEnded(run !== undefined && run.state !== "running"), [run?.state]);
-  const stopping = useAction();
+  const action = useAction();
+  const [compared, setCompared] = useState<{ endedMs: number | null; diff: Diff }>();
+  const button = (label: string, work: () => Promise<unknown>, kind?: string) => (
+    <button type="button" class={kind} aria-busy={action.isBusy} onClick={() => action.run(work)}>
+      {label}
+    </button>
+  );
+  const compare = async () =>
+    setCompared({ endedMs: run!.endedMs, diff: await preview(url`/replays/${id}/diff`, undefined) });
   return (
     <>
       <PageHeader
@@ -38,38 +47,17 @@ export function RunScreen({ id }: { id: string }) {
         badge={run && <RunState run={run} />}
       >
         {run && <CopyCli command={() => replayCommand(run.spec, false)} />}
-        {run?.state === "running" && (
-          <button
-            type="button"
-            aria-busy={stopping.isBusy}
-            onClick={() => stopping.run(() => request("POST", url`/replays/${id}/cancel`))}
-          >
-            Stop replay
-          </button>
-        )}
-        {run?.spec.to.topic && hasEnded && (
-          <a class="button primary" href={diffLink(run)}>
-            Diff with source
-          </a>
-        )}
+        {run?.state === "running" && button("Stop replay", () => request("POST", url`/replays/${id}/cancel`))}
+        {run?.canResume && button("Resume replay", () => request("POST", url`/replays/${id}/resume`))}
+        {run?.nextOffsets && hasEnded && button("Diff with source", compare, "primary")}
       </PageHeader>
-      <ProblemNotice problem={stopping.problem ?? run?.error} />
+      <ProblemNotice problem={action.problem ?? run?.error} />
+      {run && compared?.endedMs === run.endedMs && (
+        <DiffResult diff={compared.diff} source={run.spec.topic} target={run.spec.to.topic!} />
+      )}
       <Loaded resource={resource}>{(data) => <Run run={data} />}</Loaded>
     </>
   );
-}
-
-function diffLink({ spec: { topic, to, from, until, handledBy, filter } }: ReplayRun): string {
-  // A run that was started through the API may begin or end at a group's offsets, which the form lacks.
-  const position = (given: unknown) => (typeof given === "string" ? given : undefined);
-  return withQuery("#/replay/diff", {
-    source: topic,
-    target: to.topic,
-    from: position(from),
-    until: position(until),
-    handledBy,
-    filter,
-  });
 }
 
 function Run({ run }: { run: ReplayRun }) {
@@ -77,11 +65,10 @@ function Run({ run }: { run: ReplayRun }) {
   const timeLeft = duration(run.state === "running" ? timeLeftMs : null);
   return (
     <>
-      {run.warnings?.map((warning) => (
-        <Notice key={warning} tone="warn">
-          {warning}
-        </Notice>
-      ))}
+      <Notes notes={run.warnings ?? []} tone="warn" />
+      {run.nextOffsets && !run.canResume && (run.state === "cancelled" || run.state === "failed") && (
+        <Notice tone="warn">The last write was not confirmed, so the target may have more records than shown.</Notice>
+      )}
       <RunProgress run={run} />
       <Figures
         figures={{
@@ -93,7 +80,7 @@ function Run({ run }: { run: ReplayRun }) {
       />
       <PlanScope plan={run.plan} />
       <Card title="Plan">
-        <PlanTable plan={run.plan} />
+        <PlanTable plan={run.plan} nextOffsets={run.nextOffsets} />
       </Card>
     </>
   );

@@ -6,24 +6,26 @@ import type { Action } from "../api/use-action.ts";
 import { filterExample, positionHint } from "../messages/search-form.tsx";
 import { setQuery, useRoute } from "../shell/router.ts";
 import type { Command } from "../text/cli.ts";
-import { Form, TextField, useFields } from "../ui/controls.tsx";
+import { Form, Segmented, TextField, useFields } from "../ui/controls.tsx";
 import { CopyCli } from "../ui/copy-cli.tsx";
 import { ProblemNotice } from "../ui/states.tsx";
 import { withZone } from "../ui/time.tsx";
 
-/** Holds the fields that select the records of a replay, prefilled from the URL's parameters. */
+/** Holds the fields that select the records of a replay, prefilled from the URL's parameters. `fields` are trimmed. */
 export function useSelection() {
   const { query } = useRoute();
   const { source = "", target = "", from = "", until = "", filter = "", rate = "" } = query;
-  const { group = "", handledBy = "", keys = "Keep" } = query;
-  const [fields, bind] = useFields({ source, target, from, until, filter, rate, group, handledBy, keys });
-  const given = (text: string) => text.trim() || undefined;
+  const { group = "", handledBy = "", keys = "Keep", deleted = "Fail", targetFilter = "" } = query;
+  const initial = { source, target, from, until, filter, targetFilter, rate, group, handledBy, keys, deleted };
+  const [typed, bind] = useFields(initial);
+  const fields = Object.fromEntries(Object.entries(typed).map(([name, text]) => [name, text.trim()])) as typeof typed;
   const selection: ReplayRange = {
     topic: fields.source,
-    from: given(withZone(fields.from)),
-    until: given(withZone(fields.until)),
-    handledBy: given(fields.handledBy),
-    filter: given(fields.filter),
+    from: withZone(fields.from) || undefined,
+    until: withZone(fields.until) || undefined,
+    handledBy: fields.handledBy || undefined,
+    filter: fields.filter || undefined,
+    skipExpired: fields.deleted === "Skip" || undefined,
   };
   return { fields, bind, selection };
 }
@@ -74,6 +76,10 @@ export function SelectionForm({
       <div class="fields">
         <TextField label="Filter (CEL)" placeholder={filterExample} {...bind("filter")} />
         {children}
+        <div class="field">
+          <span>If records of the range are deleted</span>
+          <Segmented label="If records of the range are deleted" options={["Fail", "Skip"]} {...bind("deleted")} />
+        </div>
       </div>
       <ProblemNotice problem={action.problem} />
       <div class="row">
