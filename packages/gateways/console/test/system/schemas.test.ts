@@ -25,6 +25,24 @@ test("a subject shows how its versions differ, as text", async () => {
   await screen.screenshotWidths("schema-versions");
 });
 
+test("versions that differ only in a reference show the changed reference", async () => {
+  await admin.schemas.register("order", schemaOf(id));
+  await admin.schemas.register("order", schemaOf(id, note));
+  const text = JSON.stringify({ type: "record", name: "Invoice", fields: [{ name: "order", type: "Order" }] });
+  for (const version of [1, 2])
+    await admin.schemas.register("invoice", { text, references: [{ name: "Order", subject: "order", version }] });
+  const screen = await open("/schemas?subject=invoice");
+  await screen.sees("1 line added");
+  await screen.sees("- // Order is order@1");
+  await screen.sees("+ // Order is order@2");
+  await screen.screenshotWidths("schema-references");
+});
+
+test("a missing subject gets no advice about users or schedules", async () => {
+  const screen = await open("/schemas?subject=missing", /404/);
+  await screen.sees("Check its name.");
+});
+
 test("a registered record is decoded with every digit, live and in a search", async () => {
   await admin.createTopic({ name: "orders", partitions: 1 });
   await admin.schemas.register("orders-value", schemaOf(id, note));

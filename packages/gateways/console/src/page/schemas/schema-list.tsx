@@ -50,7 +50,7 @@ export function SchemaList() {
       <PageHeader title="Schemas">
         <CopyCli command={() => ({ path: "schema list" })} />
       </PageHeader>
-      <Form class="subject-form" onSubmit={() => setQuery({ ...typed, skip: undefined })}>
+      <Form class="subject-form" onSubmit={() => setQuery({ search: typed.search.trim(), skip: undefined })}>
         <TextField label="Subject contains" type="search" {...bind("search")} />
         <button type="submit">Apply</button>
       </Form>

@@ -135,8 +135,11 @@ function SchemaText({ title, id, base }: { title: string; id: number; base?: Ver
   );
 }
 
-/** Splits a schema into lines for display. JSON is indented, since the registry stores it on one line. */
-function linesOf({ format, text }: RegisteredSchema): readonly string[] {
+/** Lists a schema's references and lines for display. JSON is indented, since the registry stores it on one line. */
+function linesOf({ format, text, references }: RegisteredSchema): readonly string[] {
   const tokens = format === "PROTOBUF" ? undefined : indentJson(text);
-  return (tokens?.map((token) => token.text).join("") ?? text).trimEnd().split("\n");
+  return [
+    ...references.map(({ name, subject, version }) => `// ${name} is ${subject}@${version}`),
+    ...(tokens?.map((token) => token.text).join("") ?? text).trimEnd().split("\n"),
+  ];
 }
