@@ -136,7 +136,7 @@ export async function prepare(replay: Replay): Promise<Prepared> {
   if (spec.handledBy !== undefined && (spec.from ?? spec.until) !== undefined) notes.push(historyNote);
   if (isFollowing) notes.push("An earlier run has finished, so this one starts at that run's end.");
   if (expired > 0) notes.push(`${expired} offsets of the range have been deleted and will be skipped.`);
-  if (statePath === undefined) notes.push("No checkpoint is kept: another run starts from the beginning.");
+  if (statePath === undefined) notes.push("No checkpoint is kept on disk: a new run starts from the beginning.");
   else if (spec.restart) notes.push("This is a restart: records that an earlier run wrote are written again.");
   const plan: ReplayPlan = {
     id: replay.specId,
