@@ -1,6 +1,7 @@
 """Keeps schemathesis from waiting for jobs, gives it real receipts and replay ids, and lists the operations that succeeded."""
 
 import atexit
+import os
 
 import schemathesis
 
@@ -25,6 +26,8 @@ def before_call(context, case, kwargs):
         body["receipts"] = [receipt]
     if replay_ids.get(operation):
         case.path_parameters["id"] = replay_ids[operation].pop()
+    if operation in ("resumeReplay", "diffReplay") and operation not in succeeded:
+        case.path_parameters["id"] = os.environ["STOPPED_REPLAY_ID"]
 
 
 @schemathesis.hook

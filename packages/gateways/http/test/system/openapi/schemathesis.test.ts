@@ -10,6 +10,7 @@ import { text } from "node:stream/consumers";
 import type { Varve } from "@varve/client";
 import { startCluster } from "@varve/testing";
 import { expect, test } from "vitest";
+import { type Call, httpClient } from "../../http.ts";
 
 const python = process.env.VARVE_TEST_PYTHON ?? "python3";
 const isInstalled = spawnSync(python, ["-c", "import schemathesis"]).status === 0;
@@ -59,6 +60,15 @@ async function seed(varve: Varve): Promise<void> {
   }
 }
 
+/** Returns the id of a replay that can be resumed. */
+async function stopReplay(call: Call): Promise<string> {
+  const { id } = (await call("POST /v1/replays", { topic: "orders", to: { topic: "stopped" }, rate: 0.001 })).json;
+  const written = async () => (await call(`GET /v1/replays/${id}`)).json.progress.written;
+  await expect.poll(written, { timeout: 60_000 }).toBeGreaterThan(0);
+  expect((await call(`POST /v1/replays/${id}/cancel`)).json.canResume).toBe(true);
+  return id;
+}
+
 test("generated requests cause no 5xx and no undocumented response", { timeout: examples ? 0 : 600_000 }, async ({
   skip,
   signal,
@@ -67,6 +77,7 @@ test("generated requests cause no 5xx and no undocumented response", { timeout: 
   await using cluster = await startCluster({ brokers: 1, http: true });
   await using directory = await mkdtempDisposable(join(tmpdir(), "varve-schemathesis-"));
   await seed(await cluster.connect());
+  const STOPPED_REPLAY_ID = await stopReplay(httpClient(cluster.httpUrls[0]!));
   const url = `${cluster.httpUrls[0]}/v1/openapi.json`;
   const config = join(import.meta.dirname, "schemathesis.toml");
   const hooks = { SCHEMATHESIS_HOOKS: join(import.meta.dirname, "hooks.py"), PYTHONDONTWRITEBYTECODE: "1" };
@@ -75,7 +86,7 @@ test("generated requests cause no 5xx and no undocumented response", { timeout: 
     ["-m", "schemathesis.cli", "--no-color", "--config-file", config, "run", url, ...effort],
     {
       cwd: directory.path,
-      env: { ...process.env, ...hooks, no_proxy: "*", PYTHONHASHSEED: "0" },
+      env: { ...process.env, ...hooks, STOPPED_REPLAY_ID, no_proxy: "*", PYTHONHASHSEED: "0" },
       stdio: ["ignore", "pipe", "inherit"],
       signal,
     },
