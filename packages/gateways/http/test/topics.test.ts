@@ -37,6 +37,12 @@ test("any node produces to and reads from every partition", async () => {
   });
 });
 
+test("a bad topic name is explained in words, in a body and in a path", async () => {
+  const problem = "has a character outside a-z, A-Z, 0-9, '.', '_' and '-'";
+  expect((await call("POST /v1/topics", { name: "my orders" })).json.detail).toBe(`name "my orders" ${problem}`);
+  expect((await call("GET /v1/topics/orders%20")).json.detail).toBe(`topic "orders " ${problem}`);
+});
+
 test("the list is searched and paged by name", async () => {
   for (const name of ["shop.c", "shop.a", "Shop.b", "mail"]) await call("POST /v1/topics", { name, partitions: 1 });
   const first = (await call("GET /v1/topics?search=SHOP&limit=2")).json;
