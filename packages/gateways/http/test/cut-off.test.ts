@@ -30,6 +30,7 @@ test("a node that is cut off responds with 503 only where it needs its peers", {
   expect((await call("GET /v1/topics")).json.topics).toHaveLength(2);
   expect((await call("GET /v1/cluster")).json).toMatchObject({
     status: "unavailable",
+    isStale: true,
     problems: [{ what: outage.detail }],
     nodes: [
       { isUp: true, isStateUnknown: false },

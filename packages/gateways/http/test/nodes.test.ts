@@ -25,7 +25,8 @@ await varve.send("orders", Array(5).fill({ value: "v", partition: 0 }));
 const nodes = async () => (await call("GET /v1/cluster/nodes")).json;
 
 test("each node has its listeners, partitions and disk, whichever node responds", async () => {
-  const { nodes: all, quorum } = await nodes();
+  const { nodes: all, quorum, isStale } = await nodes();
+  expect(isStale).toBe(false);
   expect(all.map(({ nodeId, leaders, replicas }) => [nodeId, leaders, replicas])).toEqual([
     [1, 1, 3],
     [2, 1, 3],

@@ -18,10 +18,14 @@ const warning = object(
   { clientError: text("The error that a stuck client reports. Needs the right to read the topics.") },
 );
 
+export const isStale = boolean(
+  "No controller is active, or the responding node is out of touch, so leaders and ISRs are the last known ones.",
+);
+
 export const nodeFields = {
   nodeId: integer(),
   isUp: boolean(),
-  isStateUnknown: boolean("The node is out of reach, but may be running: the responding node is cut off."),
+  isStateUnknown: boolean("`isUp` may be wrong: the responding node is cut off, or no controller watches this one."),
   isBroker: boolean(),
   isController: boolean(),
   isActiveController: boolean(),
@@ -43,6 +47,7 @@ export const clusterSchema = object({
   warnings: array(warning, "These need attention, but do not change the status."),
   nodes: array(object(nodeFields)),
   partitionCount: integer(),
+  isStale,
   leaderless: affected,
   underReplicated: affected,
   belowMinInSync: affected,

@@ -1,6 +1,6 @@
 // The nodes in detail, and the controller quorum.
 
-import { nodeFields } from "./cluster.ts";
+import { isStale, nodeFields } from "./cluster.ts";
 import { array, boolean, integer, nullable, object, type Static, text } from "./schema.ts";
 
 const memorySchema = {
@@ -19,6 +19,7 @@ export type NodeList = Static<typeof nodeListSchema>;
 export type NodeRow = NodeList["nodes"][number];
 export const nodeListSchema = object({
   featureLevel: integer(),
+  isStale,
   nodes: array(
     object({
       ...nodeFields,

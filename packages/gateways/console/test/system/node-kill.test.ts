@@ -1,6 +1,6 @@
 // The console's overview and tail while nodes are killed and restarted.
 
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { patience, startBrowser } from "../../../../../test/support/clients/browser.ts";
 import { orders, startNodes } from "./cluster.ts";
 
@@ -52,4 +52,26 @@ test("the tail continues without a gap or duplicate after the console's own node
   await varve.send("events", { value: "after" });
   await values().toEqual(["after", "during", "before"]);
   await screen.page.getByText("is not responding").waitFor({ state: "detached" });
+});
+
+test("without a majority, the leaders are not shown as known", async () => {
+  await varve.admin.createTopic({ name: "payments", partitions: 6 });
+  const screen = await open("/", /50[34]/);
+  await screen.sees("healthy");
+  // The writes may fail while the nodes are gone.
+  const writing = setInterval(() => varve.send("payments", orders(1)).catch(() => {}), 100);
+  onTestFinished(() => {
+    clearInterval(writing);
+    supervisor.start([2, 3]);
+  });
+  await varve.send("payments", orders(1));
+  await Promise.all([supervisor.kill(2), supervisor.kill(3)]);
+  await screen.sees("unavailable");
+  await expect.poll(() => screen.figure("Without a leader"), patience).toBe("Unknown");
+  expect(await screen.figure("Under-replicated")).toBe("Unknown");
+  await screen.screenshotWidths("overview-no-majority");
+  await screen.click("Nodes");
+  await screen.sees("No controller responds as the active one");
+  expect((await screen.rows(screen.region("Nodes"))).map((row) => row[1])).toEqual(["unknown", "unknown", "unknown"]);
+  await screen.screenshotWidths("nodes-no-majority");
 });

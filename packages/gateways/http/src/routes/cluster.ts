@@ -155,13 +155,20 @@ function describe(health: ClusterHealth): Cluster {
       .map(({ what, next, kind, resources, clientError }) => ({ what, next, kind, resources, clientError })),
     nodes: nodesOf(health),
     partitionCount,
+    isStale: isStale(health),
     leaderless: named(leaderless),
     underReplicated: named(underReplicated),
     belowMinInSync: named(belowMinInSync),
   };
 }
 
-export function nodesOf({ brokers, controllers, controllerId, view }: ClusterHealth): readonly ClusterNode[] {
+/** Whether the metadata may lag behind the brokers' true state. Only an active controller records their failures. */
+export function isStale({ controllerId, view }: ClusterHealth): boolean {
+  return controllerId === undefined || view?.isStale === true;
+}
+
+export function nodesOf(health: ClusterHealth): readonly ClusterNode[] {
+  const { brokers, controllers, controllerId, view } = health;
   const nodeIds = [...new Set([...brokers, ...controllers].map(({ id }) => id))].sort((a, b) => a - b);
   return nodeIds.map((nodeId) => {
     const broker = brokers.find(({ id }) => id === nodeId);
@@ -169,7 +176,10 @@ export function nodesOf({ brokers, controllers, controllerId, view }: ClusterHea
     return {
       nodeId,
       isUp: broker?.isFenced !== true && controller?.isUp !== false,
-      isStateUnknown: view?.isCutOff === true && controller?.isUp === false,
+      // Controllers are probed, but of other nodes there is only the metadata.
+      isStateUnknown: controller
+        ? view?.isCutOff === true && !controller.isUp
+        : isStale(health) && nodeId !== view?.brokerId,
       isBroker: broker !== undefined,
       isController: controller !== undefined,
       isActiveController: nodeId === controllerId,

@@ -3,7 +3,7 @@
 import { integer, nodeListSchema, object, responses } from "@varve/rest-api";
 import type { App, AppContext } from "../context.ts";
 import { askNode } from "../monitoring/ask-node.ts";
-import { healthFor, nodesOf } from "./cluster.ts";
+import { healthFor, isStale, nodesOf } from "./cluster.ts";
 
 const tags = ["cluster"];
 
@@ -34,6 +34,7 @@ export function nodeRoutes(app: App, { options: { monitoring } }: AppContext): v
       ]);
       return {
         featureLevel: health.featureLevel ?? 1,
+        isStale: isStale(health),
         nodes: nodes.map((node, at) => {
           const layout = layouts[at]!;
           if (details[at] === undefined) return { ...node, ...layout, details: null };

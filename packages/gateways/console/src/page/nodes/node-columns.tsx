@@ -21,7 +21,8 @@ export function rolesOf({ isBroker, isController, isActiveController }: ClusterN
   return [isBroker && "broker", controller].filter(Boolean).join(", ");
 }
 
-export const nodeColumns = [
+/** @param isStale whether the leaders are only the last known ones, which are not shown. */
+export const nodeColumns = (isStale: boolean) => [
   column<NodeRow>("Node", (node) => (
     <>
       <span class="row nowrap">
@@ -37,8 +38,8 @@ export const nodeColumns = [
     isNumeric: true,
     cell: ({ isBroker, leaders, preferredLeaders }: NodeRow) => (
       <>
-        {count(isBroker ? leaders : null)}
-        {leaders !== preferredLeaders && <small class="aside">{count(preferredLeaders)} preferred</small>}
+        {isBroker && isStale ? <span class="muted">unknown</span> : count(isBroker ? leaders : null)}
+        {!isStale && leaders !== preferredLeaders && <small class="aside">{count(preferredLeaders)} preferred</small>}
       </>
     ),
   },

@@ -1,7 +1,6 @@
 // The nodes, the controller quorum, and the running or last balance.
 
 import type { BalanceStatus, NodeList, NodeRow } from "@varve/rest-api";
-import { useEffect } from "preact/hooks";
 import { request } from "../api/request.ts";
 import { pollMs, useResource } from "../api/use-resource.ts";
 import { Permitted } from "../shell/permitted.tsx";
@@ -22,10 +21,7 @@ import { PlanDialog } from "./plan-dialog.tsx";
 export function NodesScreen() {
   const list = useResource<NodeList>("/cluster/nodes", pollMs);
   const balance = useResource<{ status: BalanceStatus | null }>("/cluster/balance", pollMs);
-  const { dialog, show, version } = useDialog();
-  useEffect(() => {
-    if (version > 0) for (const resource of [list, balance]) resource.reload();
-  }, [version]);
+  const { dialog, show } = useDialog();
   // Progress that could not be refreshed says nothing about the present.
   const status = balance.problem === undefined ? balance.data?.status : undefined;
   const progress = status && <BalanceProgress status={status} show={show} />;
@@ -67,7 +63,10 @@ export function NodesScreen() {
         {(data) => (
           <>
             <section class="card nodes" aria-label="Nodes">
-              <Table columns={data.nodes.length > 1 ? [...nodeColumns, actions] : nodeColumns} rows={data.nodes} />
+              <Table
+                columns={[...nodeColumns(data.isStale), ...(data.nodes.length > 1 ? [actions] : [])]}
+                rows={data.nodes}
+              />
             </section>
             <MemoryCard nodes={data.nodes} />
             <Quorum list={data} />

@@ -20,7 +20,7 @@ export function HealthBadge({ cluster: { status, warnings } }: { cluster: Cluste
 }
 
 export function Health({ cluster }: { cluster: Cluster }) {
-  const { status, problems, warnings, nodes, partitionCount, underReplicated, leaderless } = cluster;
+  const { status, problems, warnings, nodes, partitionCount, isStale, underReplicated, leaderless } = cluster;
   // A stuck client's error says more than the stall that it causes.
   const sorted = warnings.toSorted((a, b) => Number("clientError" in b) - Number("clientError" in a));
   const byResource = Map.groupBy(sorted, (warning) => placeOf(warning)?.href ?? warning.what);
@@ -54,8 +54,8 @@ export function Health({ cluster }: { cluster: Cluster }) {
             ? "Unknown"
             : `${nodes.filter(({ isUp }) => isUp).length} of ${nodes.length}`,
           Partitions: count(partitionCount),
-          "Under-replicated": count(underReplicated.count),
-          "Without a leader": count(leaderless.count),
+          "Under-replicated": isStale ? "Unknown" : count(underReplicated.count),
+          "Without a leader": isStale ? "Unknown" : count(leaderless.count),
         }}
       />
     </>

@@ -24,7 +24,7 @@ const columns = [
 
 export function Mirrors() {
   const resource = useResource<{ mirrors: readonly MirrorRow[] }>("/mirrors", slowPollMs);
-  if (!resource.data?.mirrors.length) return null;
+  if (resource.data ? resource.data.mirrors.length === 0 : resource.problem === undefined) return null;
   return (
     <Card title="Mirrors">
       <Loaded resource={resource}>{({ mirrors }) => <Table columns={columns} rows={mirrors} />}</Loaded>

@@ -7,7 +7,7 @@ import { useResource } from "../api/use-resource.ts";
 import { compact, count, plural } from "../text/format.ts";
 import { Chart } from "../ui/chart.tsx";
 import { Badge, Card } from "../ui/page.tsx";
-import { Empty } from "../ui/states.tsx";
+import { Empty, Loaded } from "../ui/states.tsx";
 import { column, numberColumn, Table } from "../ui/table.tsx";
 
 /** How often the overview polls the queues. Each poll makes the node measure them. */
@@ -26,13 +26,18 @@ const columns = [
   numberColumn<QueueRow>("Depth", ({ depth }) => depth),
 ];
 
+type QueueListing = { readonly queues: readonly QueueRow[]; readonly total: number };
+
 export function QueueActivity({ history }: { history: RateHistory | undefined }) {
-  const { data } = useResource<{ queues: readonly QueueRow[]; total: number }>(
+  const resource = useResource<QueueListing>(
     "/queues?limit=200&sort=deadLetters&descending=true&lastKnown=true",
     queuePollMs,
   );
-  if (data === undefined || data.total === 0) return null;
-  const { queues, total } = data;
+  if (resource.data ? resource.data.total === 0 : resource.problem === undefined) return null;
+  return <Loaded resource={resource}>{(data) => <Activity {...data} history={history} />}</Loaded>;
+}
+
+function Activity({ queues, total, history }: QueueListing & { history: RateHistory | undefined }) {
   const measured = queues.filter(
     ({ deadLetters, deadLetterTopic, depth }) => deadLetters !== null || (deadLetterTopic === null && depth !== null),
   );
