@@ -34,6 +34,11 @@ test("a user is created, listed without secrets, given a new password and delete
   expect((await admin(`DELETE ${path}`)).status).toBe(404);
 });
 
+test("a delete reaches a name that a path cannot hold, which an earlier release may have stored", async () => {
+  expect((await admin("POST /v1/users", { name: "..", password: "secret" })).status).toBe(400);
+  expect((await admin("DELETE /v1/users?name=..")).json.detail).toContain('there is no user ".."');
+});
+
 test("no error quotes a password", async () => {
   const password = "hunter2".repeat(200);
   for (const body of [
@@ -93,6 +98,14 @@ test("an ACL with a key prefix is listed with it, and deleted only by it", async
     [narrowed, 204],
   ] as const)
     expect((await admin(`DELETE /v1/acls?${new URLSearchParams(acl)}`)).status).toBe(status);
+});
+
+test("a user's ACLs include those for every user, which do not apply to anonymous clients", async () => {
+  const shared = { operation: "read", resourceType: "group", resourceName: "shared" };
+  const acls = ["User:*", "User:ann", "User:anna"].map((principal) => ({ ...shared, principal }));
+  await admin("POST /v1/acls", { acls });
+  expect((await admin("GET /v1/acls?user=ann")).json.acls).toMatchObject(acls.slice(0, 2));
+  expect((await admin("GET /v1/acls?user=ANONYMOUS")).json.acls).toEqual([]);
 });
 
 test("a quota change keeps the other limits, and null removes one", async () => {

@@ -22,7 +22,10 @@ const host = text("The client's IP address, or *.", { default: "*" });
 const keyPrefix = text(`Narrows read or write on a topic to the keys that start with this, as in devices/\${user}/.`);
 
 export type AclRow = Static<typeof aclRowSchema>;
-export const aclRowSchema = object({ ...aclFields, resourceName, patternType, permission, host }, { keyPrefix });
+export const aclRowSchema = object(
+  { ...aclFields, resourceName, patternType, permission, host },
+  { keyPrefix, problem: text("Why it may apply to nothing. Such an ACL is from an earlier release, or a mirror.") },
+);
 export type AclSpec = Static<typeof aclSpecSchema>;
 export const aclSpecSchema = object(aclFields, { resourceName, patternType, permission, host, keyPrefix });
 

@@ -1,15 +1,25 @@
 // /v1/acls: list, create and delete ACLs.
 
-import { type Acl, ClusterError, clusterResource, describeAcl } from "@varve/model";
+import {
+  type Acl,
+  anonymousUser,
+  ClusterError,
+  clusterResource,
+  describeAcl,
+  everyPrincipal,
+  newAclProblem,
+  principalOf,
+} from "@varve/model";
 import {
   aclRowSchema,
   aclSpecSchema,
   array,
-  listQuery,
+  listFields,
   noContent,
   object,
   pageFields,
   responses,
+  text,
 } from "@varve/rest-api";
 import { listRowsMax } from "../admin/limits.ts";
 import { pageOf } from "../admin/listing.ts";
@@ -25,6 +35,10 @@ function idOf(acl: Acl): string {
   return JSON.stringify([principal, resourceType, resourceName, patternType, operation, permission, host, keyPrefix]);
 }
 
+function appliesTo({ principal }: Acl, user: string): boolean {
+  return principal === principalOf(user) || (principal === everyPrincipal && user !== anonymousUser);
+}
+
 export function aclRoutes(app: App): void {
   app.get(
     path,
@@ -33,7 +47,10 @@ export function aclRoutes(app: App): void {
         operationId: "listAcls",
         summary: "List ACLs by principal and resource; `search` looks at every field",
         tags,
-        querystring: listQuery(listRowsMax),
+        querystring: object(
+          {},
+          { ...listFields(listRowsMax), user: text("Only the ACLs that apply to this user, with those for User:*.") },
+        ),
         response: responses({ 200: object({ acls: array(aclRowSchema), ...pageFields }) }),
       },
     },
@@ -42,8 +59,9 @@ export function aclRoutes(app: App): void {
         { includeKeyPrefixes: true },
         { signal: caller.signal },
       );
-      const { rows, ...page } = pageOf(sortedBy(all, idOf), ({ id }) => id, query);
-      return { acls: rows.map(({ row }) => row), ...page };
+      const wanted = all.filter((acl) => query.user === undefined || appliesTo(acl, query.user));
+      const { rows, ...page } = pageOf(sortedBy(wanted, idOf), ({ id }) => id, query);
+      return { acls: rows.map(({ row }) => ({ ...row, problem: newAclProblem(row) })), ...page };
     },
   );
 

@@ -2,6 +2,7 @@
 
 import { ClusterError, clusterResource, userNameBytesMax } from "@varve/model";
 import { array, listQuery, noContent, object, pageFields, responses, text, userRowSchema } from "@varve/rest-api";
+import type { FastifyReply } from "fastify";
 import type { Caller } from "../access/caller.ts";
 import { listRowsMax } from "../admin/limits.ts";
 import { pageOf } from "../admin/listing.ts";
@@ -34,6 +35,11 @@ export function userRoutes(app: App, { options: { accessControl, superUsers } }:
    */
   const optionsFor = (caller: Caller, user: string) =>
     user === caller.principal.user ? {} : { signal: caller.signal };
+
+  async function deleteUser(caller: Caller, user: string, reply: FastifyReply) {
+    await (await caller.client()).admin.security.deleteUser(user, optionsFor(caller, user));
+    return reply.code(204).send();
+  }
 
   app.get(
     "/v1/users",
@@ -106,9 +112,20 @@ export function userRoutes(app: App, { options: { accessControl, superUsers } }:
         response: responses({ 204: noContent }),
       },
     },
-    async ({ caller, params: { user } }, reply) => {
-      await (await caller.client()).admin.security.deleteUser(user, optionsFor(caller, user));
-      return reply.code(204).send();
+    ({ caller, params }, reply) => deleteUser(caller, params.user, reply),
+  );
+
+  app.delete(
+    "/v1/users",
+    {
+      schema: {
+        operationId: "deleteUserByQuery",
+        summary: "Delete a user, even one named . or .., which a path cannot hold",
+        tags,
+        querystring: object({ name }),
+        response: responses({ 204: noContent }),
+      },
     },
+    ({ caller, query }, reply) => deleteUser(caller, query.name, reply),
   );
 }

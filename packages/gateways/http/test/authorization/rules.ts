@@ -215,6 +215,7 @@ export const rules: Readonly<Record<string, Rule | readonly Rule[]>> = {
   "POST /v1/users": { needs: ["alter cluster"], body: ({ user }) => ({ name: user, password: secret }) },
   "PUT /v1/users/:user/password": { needs: ["alter cluster"], fixture: "user", body: () => ({ password: secret }) },
   "DELETE /v1/users/:user": { needs: ["alter cluster"], fixture: "user" },
+  "DELETE /v1/users": { needs: ["alter cluster"], fixture: "user", query: ({ user }) => `name=${user}` },
   "GET /v1/acls": { needs: ["describe cluster"] },
   "POST /v1/acls": { needs: ["alter cluster"], body: (target) => ({ acls: [aclOf(target)] }) },
   "DELETE /v1/acls": {

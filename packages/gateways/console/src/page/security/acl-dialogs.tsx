@@ -5,8 +5,8 @@ import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { request } from "../api/request.ts";
 import { withQuery } from "../api/url.ts";
-import { currentSession, refreshPermissions } from "../shell/permissions.ts";
-import { plural } from "../text/format.ts";
+import { currentSession } from "../shell/permissions.ts";
+import { plural, sentence } from "../text/format.ts";
 import { Segmented, TextField, useFields } from "../ui/controls.tsx";
 import { FormDialog } from "../ui/dialog.tsx";
 import { Notice } from "../ui/states.tsx";
@@ -50,12 +50,16 @@ const matches = ["Name", "Prefix", "All"] as const;
  */
 export function AclDialog({ replaced, onClose }: { replaced?: AclRow; onClose(): void }) {
   const isNamed = replaced !== undefined && replaced.resourceType !== "cluster" && replaced.resourceName !== "*";
-  const [{ user, name, host, keyPrefix }, bind] = useFields({
+  const initial = {
     user: replaced ? userOf(replaced) : "",
     name: isNamed ? replaced.resourceName : "",
     host: replaced && replaced.host !== "*" ? replaced.host : "",
     keyPrefix: replaced?.keyPrefix ?? "",
-  });
+  };
+  const [fields, bind] = useFields(initial);
+  // Trimming a stored name would move its ACL to another user or resource.
+  const trimmed = (key: "user" | "name") => (fields[key] === initial[key] ? fields[key] : fields[key].trim());
+  const { host, keyPrefix } = fields;
   const [isDeny, setDeny] = useState(replaced?.permission === "deny");
   const [type, setType] = useState(replaced?.resourceType ?? "topic");
   const [match, setMatch] = useState<(typeof matches)[number]>(
@@ -68,11 +72,11 @@ export function AclDialog({ replaced, onClose }: { replaced?: AclRow; onClose():
     .filter((operation) => checked.includes(operation))
     .map(
       (operation): AclRow => ({
-        principal: `User:${user.replace(/^User:/, "")}`,
+        principal: `User:${trimmed("user").replace(/^User:/, "")}`,
         permission: isDeny ? "deny" : "allow",
         operation,
         resourceType: type,
-        resourceName: type === "cluster" ? "kafka-cluster" : match === "All" ? "*" : name,
+        resourceName: type === "cluster" ? "kafka-cluster" : match === "All" ? "*" : trimmed("name"),
         patternType: type !== "cluster" && match === "Prefix" ? "prefixed" : "literal",
         host: host.trim() || "*",
         keyPrefix: isNarrowed ? keyPrefix : undefined,
@@ -83,7 +87,7 @@ export function AclDialog({ replaced, onClose }: { replaced?: AclRow; onClose():
   const deleted = replaced === undefined || isKept(replaced) ? [] : [replaced];
   const isRisky = acls.length > 0 && mayLockOut(currentSession.value!, acls, deleted);
   const save = async () => {
-    await request("POST", "/acls", { acls }).finally(refreshPermissions);
+    await request("POST", "/acls", { acls });
     for (const acl of deleted) await deleteAcl(acl);
     showToast(replaced ? "Changed the ACL" : `Created ${plural(acls.length, "ACL")}`);
   };
@@ -103,6 +107,7 @@ export function AclDialog({ replaced, onClose }: { replaced?: AclRow; onClose():
       onSubmit={save}
       onClose={onClose}
     >
+      {replaced?.problem && <Notice tone="warn">{sentence(replaced.problem)}</Notice>}
       <div class="fields">
         <TextField label="User" required hint="* is every user who has logged in." {...bind("user")} />
         <Labelled label="Permission">
@@ -172,7 +177,7 @@ export function DeleteAcl({ acl, onClose }: { acl: AclRow; onClose(): void }) {
 }
 
 function deleteAcl(acl: AclRow): Promise<void> {
-  return request("DELETE", withQuery("/acls", acl)).finally(refreshPermissions);
+  return request("DELETE", withQuery("/acls", { ...acl, problem: undefined }));
 }
 
 function LockOutWarning() {

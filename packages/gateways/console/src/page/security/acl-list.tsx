@@ -1,9 +1,12 @@
 // Lists and searches the ACLs.
 
 import type { AclRow } from "@varve/rest-api";
+import { useRoute } from "../shell/router.ts";
+import { sentence } from "../text/format.ts";
 import { Badge } from "../ui/page.tsx";
 import { actionColumn, RowAction } from "../ui/row-action.tsx";
 import { SearchList } from "../ui/search-list.tsx";
+import { Notice } from "../ui/states.tsx";
 import { column } from "../ui/table.tsx";
 import { useDialog } from "../ui/use-dialog.ts";
 import { AclDialog, DeleteAcl } from "./acl-dialogs.tsx";
@@ -15,9 +18,10 @@ const need = strictly("alter");
 
 const columns = [
   column<AclRow>("User", (acl) => (userOf(acl) === "*" ? <em>Every user</em> : <strong>{userOf(acl)}</strong>)),
-  column<AclRow>("Operation", ({ permission, operation }) => (
-    <span class="nowrap">
-      <Badge tone={permission === "allow" ? "good" : "bad"}>{permission}</Badge> {operation}
+  column<AclRow>("Operation", ({ permission, operation, problem }) => (
+    <span class="nowrap" title={problem && sentence(problem)}>
+      <Badge tone={permission === "allow" ? "good" : "bad"}>{permission}</Badge> {operation}{" "}
+      {problem && <Badge tone="warn">May have no effect</Badge>}
     </span>
   )),
   column<AclRow>("Resource", ({ resourceType, resourceName, patternType, keyPrefix }) => {
@@ -45,7 +49,8 @@ const columns = [
 ];
 
 export function AclList() {
-  const { dialog, show, version } = useDialog();
+  const { dialog, show } = useDialog();
+  const { user } = useRoute().query;
   const actions = actionColumn<AclRow>((acl) => (
     <>
       <RowAction
@@ -64,11 +69,16 @@ export function AclList() {
   ));
   return (
     <>
+      {user && (
+        <Notice tone="info">
+          Only the ACLs that apply to <strong>{user}</strong>. <a href="#/security/acls">Show all</a>
+        </Notice>
+      )}
       <SearchList
         kind="acl"
         noun="ACL"
         columns={[...columns, actions]}
-        version={version}
+        query={{ user }}
         emptyHint="An ACL allows or denies a user an operation. Super users need none."
       >
         <ListActions

@@ -38,7 +38,7 @@ const columns = [
 ];
 
 export function QuotaList() {
-  const { dialog, show, version } = useDialog();
+  const { dialog, show } = useDialog();
   const actions = actionColumn<QuotaRow>((quota) => (
     <>
       <RowAction
@@ -60,7 +60,6 @@ export function QuotaList() {
       <SearchList
         kind="quota"
         columns={[...columns, actions]}
-        version={version}
         emptyHint="A quota limits the bytes per second, or the connections, of a user or a Kafka client id."
       >
         <ListActions
@@ -95,13 +94,13 @@ function commandFor(path: string, { user, clientId }: Owner, flags: Command["fla
 function QuotaDialog({ quota, onClose }: { quota?: QuotaRow; onClose(): void }) {
   const { user: ownUser, isSuperUser, accessControl } = currentSession.value!;
   const [fields, bind] = useFields({
-    user: quota?.user ?? "",
-    clientId: quota?.clientId ?? "",
+    user: "",
+    clientId: "",
     produce: byteRateText(quota?.produceBytesPerSecond ?? null),
     consume: byteRateText(quota?.consumeBytesPerSecond ?? null),
     connections: `${quota?.connections ?? ""}`,
   });
-  const owner = { user: fields.user, clientId: fields.clientId || null };
+  const owner: Owner = quota ?? { user: fields.user.trim(), clientId: fields.clientId.trim() || null };
   const hasConnections = owner.clientId === null && (accessControl !== "off" || quota !== undefined);
   const changes = () => {
     if (owner.user === "" && owner.clientId === null) throw new Error("give a user, a client id or both");

@@ -32,8 +32,7 @@ const columns = [
         <Badge tone="info">Super user</Badge>
       </span>
     ) : (
-      // The quotes make the search match the whole principal.
-      <a href={withQuery("#/security/acls", { search: JSON.stringify(`User:${name}`) })}>ACLs</a>
+      <a href={withQuery("#/security/acls", { user: name })}>ACLs</a>
     ),
   ),
   column<UserRow>("Credentials", ({ mechanisms }) => (
@@ -42,7 +41,7 @@ const columns = [
 ];
 
 export function UserList() {
-  const { dialog, show, version } = useDialog();
+  const { dialog, show } = useDialog();
   const actions = actionColumn<UserRow>((user) => (
     <>
       <RowAction
@@ -64,7 +63,6 @@ export function UserList() {
       <SearchList
         kind="user"
         columns={[...columns, actions]}
-        version={version}
         emptyHint="Users who log in with a certificate or a token need no entry here."
       >
         <ListActions
@@ -84,7 +82,8 @@ export function UserList() {
  * for the password.
  */
 function PasswordDialog({ existing, onClose }: { existing?: string; onClose(): void }) {
-  const [{ name, password, repeated }, bind] = useFields({ name: existing ?? "", password: "", repeated: "" });
+  const [{ typed, password, repeated }, bind] = useFields({ typed: "", password: "", repeated: "" });
+  const name = existing ?? typed.trim();
   const isNew = existing === undefined;
   const endsLogin = isOwn(existing) && currentSession.value!.mechanism === "PLAIN";
   const save = async () => {
@@ -105,7 +104,7 @@ function PasswordDialog({ existing, onClose }: { existing?: string; onClose(): v
       onClose={onClose}
     >
       {isNew ? (
-        <TextField label="Name" required hint="ACLs decide what the user may do." {...bind("name")} />
+        <TextField label="Name" required hint="ACLs decide what the user may do." {...bind("typed")} />
       ) : (
         <p>Clients that have logged in with the old password are disconnected.</p>
       )}
@@ -123,7 +122,7 @@ function PasswordDialog({ existing, onClose }: { existing?: string; onClose(): v
 function DeleteUser({ user: { name, isSuperUser }, onClose }: { user: UserRow; onClose(): void }) {
   const [typed, setTyped] = useState("");
   const remove = async () => {
-    await request("DELETE", url`/users/${name}`);
+    await request("DELETE", withQuery("/users", { name }));
     showToast(`Deleted user ${name}`);
   };
   return (
@@ -131,7 +130,7 @@ function DeleteUser({ user: { name, isSuperUser }, onClose }: { user: UserRow; o
       title={`Delete user ${name}?`}
       submitLabel="Delete user"
       isDestructive
-      isDisabled={typed !== name}
+      isDisabled={typed.trim() !== name.trim()}
       command={() => ({ path: "user remove", args: [name], flags: { yes: true } })}
       onSubmit={remove}
       onClose={onClose}
