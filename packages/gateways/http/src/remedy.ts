@@ -24,7 +24,10 @@ export function remedyOf(error: ClusterError): string {
   const { code, help, message } = error;
   // A subclass has its own advice.
   if (help !== errorTable[code].about) return help;
-  const grant = code.endsWith("_AUTHORIZATION_FAILED") ? grantCommand(message) : undefined;
+  const denial = code.endsWith("_AUTHORIZATION_FAILED") ? message : "";
+  if (denial.includes(", since an ACL denies "))
+    return "A deny wins over every allow, so an administrator must delete it.";
+  const grant = grantCommand(denial);
   if (grant !== undefined) return `An administrator can grant it with \`${grant}\`.`;
   return remedies[code] ?? help.replace(/^.*?\. (?=[A-Z`])/, "");
 }

@@ -17,7 +17,10 @@ test("a denial comes with the command that grants the permission", () => {
 
 test.each(["a'b", "$(id)", "-x", "<User:eve lacks the alter permission on the cluster"])(
   "the name %j does not get into a command",
-  (name) => expect(denied({ type: "group", name })).toBe("An administrator can grant it with `varve acl allow`."),
+  (name) =>
+    expect(denied({ type: "group", name })).toBe(
+      "Unless an ACL denies it, an administrator can grant it with `varve acl allow`.",
+    ),
 );
 
 test("the advice does not repeat the cause", () => {

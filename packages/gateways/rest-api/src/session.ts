@@ -29,4 +29,5 @@ export type PermissionResult = Static<typeof permissionResultSchema>;
 export const permissionResultSchema = object({
   isAllowed: boolean("Always true unless access.control=enforce."),
   isGranted: boolean("What the ACLs say. Managing users, ACLs and quotas needs it in permissive mode too."),
+  isDenied: boolean("A deny ACL covers it, so that no allow can grant it."),
 });

@@ -192,6 +192,8 @@ export interface Permissions {
   check(operation: AclOperation, resource: AclResource): Failure | undefined;
   /** Returns a failure only if an ACL denies the operation, and not for want of an allow. A denial is audited. */
   checkNotDenied(operation: AclOperation, resource: AclResource): Failure | undefined;
+  /** Whether a deny ACL covers the operation, so that no allow can grant it. Not audited. */
+  isDenied(operation: AclOperation, resource: AclResource): boolean;
   /** Whether the ACLs grant the operation on the resource, even if they are not enforced. Not audited. */
   isGranted(operation: AclOperation, resource: AclResource): boolean;
   /**

@@ -9,6 +9,7 @@ export const allPermissions: Permissions = {
   allows: () => true,
   check: () => undefined,
   checkNotDenied: () => undefined,
+  isDenied: () => false,
   isGranted: () => true,
   isGrantedAny: () => true,
   isGrantedUnder: () => true,

@@ -47,7 +47,7 @@ test("a denied prefix also denies the whole topic, for that operation only", () 
   const { permissions } = rig.session("alice");
   const reads = (key: string | undefined) => permissions.allowsKey("read", "mqtt", key, "");
   expect(["public/a", "secret/a", undefined].map(reads)).toEqual([true, false, false]);
-  expect(permissions.check("read", topic("mqtt"))?.message).toContain("since some of its keys are denied");
+  expect(permissions.check("read", topic("mqtt"))?.message).toContain("since an ACL denies some of its keys");
   expect(permissions.allows("write", topic("mqtt"))).toBe(true);
 });
 

@@ -79,17 +79,20 @@ export const clusterErrors = {
   TOPIC_AUTHORIZATION_FAILED: {
     code: 29,
     retriable: false,
-    about: "The user lacks a permission on this topic. An administrator can grant it with `varve acl allow`.",
+    about:
+      "The user lacks a permission on this topic. Unless an ACL denies it, an administrator can grant it with `varve acl allow`.",
   },
   GROUP_AUTHORIZATION_FAILED: {
     code: 30,
     retriable: false,
-    about: "The user lacks a permission on this group. An administrator can grant it with `varve acl allow`.",
+    about:
+      "The user lacks a permission on this group. Unless an ACL denies it, an administrator can grant it with `varve acl allow`.",
   },
   CLUSTER_AUTHORIZATION_FAILED: {
     code: 31,
     retriable: false,
-    about: "The user lacks a permission on the cluster. An administrator can grant it with `varve acl allow`.",
+    about:
+      "The user lacks a permission on the cluster. Unless an ACL denies it, an administrator can grant it with `varve acl allow`.",
   },
   INVALID_TIMESTAMP: {
     code: 32,

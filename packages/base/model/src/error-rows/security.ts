@@ -11,7 +11,7 @@ export const securityErrors = {
     code: 53,
     retriable: false,
     about:
-      "The user lacks a permission on this transactional id. An administrator can grant it with `varve acl allow`.",
+      "The user lacks a permission on this transactional id. Unless an ACL denies it, an administrator can grant it with `varve acl allow`.",
   },
   SECURITY_DISABLED: {
     code: 54,

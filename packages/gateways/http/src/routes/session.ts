@@ -112,7 +112,8 @@ export function sessionRoutes(app: App, { options, gateway, connections, logins,
           name === undefined
             ? permissions.isGrantedAny(operation, type)
             : permissions.isGranted(operation, { type, name });
-        return { isAllowed: isGranted || accessControl !== "enforce", isGranted };
+        const isDenied = name !== undefined && permissions.isDenied(operation, { type, name });
+        return { isAllowed: isGranted || accessControl !== "enforce", isGranted, isDenied };
       }),
     }),
   );

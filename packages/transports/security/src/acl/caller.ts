@@ -110,9 +110,14 @@ export class Caller implements Permissions, Requester {
   }
 
   checkNotDenied(operation: AclOperation, resource: AclResource): Failure | undefined {
-    if (this.policy.mode === "off") return undefined;
+    return this.policy.mode !== "off" && this.isDenied(operation, resource)
+      ? this.check(operation, resource)
+      : undefined;
+  }
+
+  isDenied(operation: AclOperation, resource: AclResource): boolean {
     const { allowed, reason } = this.#decide(operation, resource);
-    return allowed || reason !== "acl" ? undefined : this.check(operation, resource);
+    return !allowed && reason === "acl";
   }
 
   /**
@@ -220,8 +225,8 @@ export class Caller implements Permissions, Requester {
     if (decision.allowed) return undefined;
     this.policy.audit.denied(this.#connection, this.user, operation, resource, isEnforced);
     if (!isEnforced) return undefined;
-    const isPartial = decision.reason === "acl" && decision.acl.keyPrefix !== undefined;
-    const hint = isPartial ? ", since some of its keys are denied" : "";
+    const deny = decision.reason === "acl" ? decision.acl : undefined;
+    const hint = deny ? `, since an ACL denies ${deny.keyPrefix === undefined ? "it" : "some of its keys"}` : "";
     return this.#failure(operation, resource.type, (label ?? describeResource(resource)) + hint);
   }
 }

@@ -3,7 +3,7 @@
 
 import type { PermissionCheck, PermissionResult, Session } from "@varve/rest-api";
 import { useEffect } from "preact/hooks";
-import { preview } from "../api/request.ts";
+import { changes, preview } from "../api/request.ts";
 import { Store, useStore } from "../store.ts";
 
 /**
@@ -25,8 +25,10 @@ export type Need = Permission | { readonly anyOf: readonly Permission[]; readonl
 export interface Denial {
   /** Why the user is denied, as a sentence: `User bob lacks the write permission on topic "orders".` */
   readonly reason: string;
-  /** The arguments of the `varve acl allow` command that grants the missing permission. */
-  readonly grant: { readonly args: readonly string[]; readonly flags: Readonly<Record<string, string | true>> };
+  /** What an administrator can do about it. It introduces `grant`, if there is one. */
+  readonly advice: string;
+  /** The arguments of the `varve acl allow` command that grants the permission. Absent if an ACL denies it. */
+  readonly grant?: { readonly args: readonly string[]; readonly flags: Readonly<Record<string, string | true>> };
 }
 
 /** The most permissions that one request can check. */
@@ -43,7 +45,8 @@ let batch: { readonly permissions: Map<string, Permission>; readonly loaded: Pro
 export function useDenial(...needs: readonly Need[]): Denial | undefined {
   useStore(results);
   const session = useStore(currentSession);
-  useEffect(() => void loadPermissions(needs), [JSON.stringify(needs), session]);
+  // Any change may be one of the user's own ACLs.
+  useEffect(() => void loadPermissions(needs), [JSON.stringify(needs), session, useStore(changes)]);
   return denialOf(needs);
 }
 
@@ -61,11 +64,6 @@ export function denialOf(needs: readonly Need[]): Denial | undefined {
 export function resetPermissions(session: Session): void {
   results.set(new Map());
   currentSession.set(session);
-}
-
-/** Makes the visible controls check the user's permissions again, after a change of ACLs. */
-export function refreshPermissions(): void {
-  currentSession.set({ ...currentSession.value! });
 }
 
 /** Asks the node whether the user has these permissions. Resolves even if the request fails. */
@@ -99,12 +97,19 @@ function optionsOf(need: Need): readonly Permission[] {
   return "anyOf" in need ? need.anyOf : [need];
 }
 
-function describe([operation, type, name]: Permission): Denial {
+function describe(permission: Permission): Denial {
+  const [operation, type, name] = permission;
   const { user } = currentSession.value!;
   const noun = type.replace("-", " ");
   const named = name === undefined ? `any ${noun}` : `${noun} ${JSON.stringify(name)}`;
+  const what = `the ${operation} permission on ${type === "cluster" ? "the cluster" : named}`;
+  if (results.value.get(JSON.stringify(permission))?.isDenied) {
+    const advice = "A deny wins over every allow, so an administrator must delete it.";
+    return { reason: `An ACL denies user ${user} ${what}.`, advice };
+  }
   return {
-    reason: `User ${user} lacks the ${operation} permission on ${type === "cluster" ? "the cluster" : named}.`,
+    reason: `User ${user} lacks ${what}.`,
+    advice: "An administrator can grant it:",
     grant: { args: [user, operation], flags: { [type]: type === "cluster" || (name ?? "NAME") } },
   };
 }

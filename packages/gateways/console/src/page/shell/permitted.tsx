@@ -30,7 +30,7 @@ export function Permitted({ needs, children }: Props) {
           class="reason"
           title={denial.reason}
           aria-label={`Not allowed. ${denial.reason}`}
-          onClick={() => showToast(`${denial.reason} An administrator can grant it:`, grantCommand(denial))}
+          onClick={() => showToast(`${denial.reason} ${denial.advice}`, grantCommand(denial))}
         />
       )}
     </div>
@@ -46,17 +46,17 @@ export function Restricted({ title, needs, children }: Props & { title?: string 
       {title && <PageHeader title={title} />}
       <div class="state" role="alert">
         <strong>Access denied</strong>
-        <p>{denial.reason} An administrator can grant it:</p>
-        <code class="command">{grantCommand(denial)}</code>
+        <p>{`${denial.reason} ${denial.advice}`}</p>
+        {denial.grant && <code class="command">{grantCommand(denial)}</code>}
       </div>
     </>
   );
 }
 
-/** The CLI command that grants the missing permission. Undefined if no ACL can hold the resource's name. */
+/** The CLI command that grants the missing permission. Undefined if there is none for this denial or name. */
 function grantCommand({ grant }: Denial): string | undefined {
   try {
-    return commandLine({ path: "acl allow", ...grant });
+    return grant && commandLine({ path: "acl allow", ...grant });
   } catch {
     return undefined;
   }
