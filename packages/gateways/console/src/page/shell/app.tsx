@@ -25,7 +25,7 @@ function Console() {
   const session = useResource<Session>("/session", isOnline ? undefined : pollMs);
   useEffect(() => {
     if (session.data !== undefined) void findBootstrap(session.data);
-  }, [session.data]);
+  }, [session.data?.nodeId]);
   const isReady = useStart(session.data);
   return (
     <Loaded resource={isReady ? session : { ...session, data: undefined }}>

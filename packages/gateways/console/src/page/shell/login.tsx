@@ -1,12 +1,13 @@
 // The login form. The URL is left alone, so that a deep link opens after the login.
 
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { ApiError, needsLogin, problemOf, request } from "../api/request.ts";
+import { ApiError, alerts, needsLogin, problemOf, request } from "../api/request.ts";
 import { useAction } from "../api/use-action.ts";
 import { Form, Segmented, TextField, useFields } from "../ui/controls.tsx";
 import { useTitle } from "../ui/page.tsx";
 import { ProblemNotice } from "../ui/states.tsx";
 import { finishOidcLogin, hasOidcResponse, oidcProvider, startOidcLogin } from "./oidc.ts";
+import { announceLoginChange } from "./tabs.ts";
 
 const methods = ["Password", "Token"] as const;
 const lostCookie = {
@@ -26,7 +27,7 @@ export function Login() {
     if (hasOidcResponse()) oidcAction.run(() => finishOidcLogin().then(openConsole));
   }, []);
   const logIn = async () => {
-    await request("POST", "/session", method === "Token" ? { token } : { username, password });
+    await request("POST", "/session", method === "Token" ? { token } : { username: username.trim(), password });
     await openConsole();
   };
   return (
@@ -77,5 +78,7 @@ async function openConsole(): Promise<void> {
   await request("GET", "/session").catch((error: unknown) => {
     throw problemOf(error).status === 401 ? new ApiError({ ...problemOf(error), ...lostCookie }) : error;
   });
+  announceLoginChange();
+  alerts.set([]);
   needsLogin.set(false);
 }

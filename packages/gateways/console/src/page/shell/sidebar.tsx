@@ -5,13 +5,16 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { needsLogin, request } from "../api/request.ts";
 import { useAction } from "../api/use-action.ts";
 import { useStore } from "../store.ts";
+import { sentence } from "../text/format.ts";
 import { Segmented } from "../ui/controls.tsx";
+import { Notice } from "../ui/states.tsx";
 import { ZoneSwitch } from "../ui/time.tsx";
 import { requireReauthentication } from "./oidc.ts";
 import { useDenial } from "./permissions.ts";
 import { useRoute } from "./router.ts";
 import { type Section, sections, startPath } from "./sections.tsx";
 import { Shortcuts } from "./shortcuts.tsx";
+import { announceLoginChange } from "./tabs.ts";
 import { chooseTheme, theme, themes } from "./theme.ts";
 
 export function Sidebar({ session, isOnline }: { session: Session; isOnline: boolean }) {
@@ -33,8 +36,10 @@ export function Sidebar({ session, isOnline }: { session: Session; isOnline: boo
     return () => observer.disconnect();
   }, [current]);
   const logOut = async () => {
-    await request("DELETE", "/session");
+    // The logout can succeed without a response.
     if (session.person !== undefined) requireReauthentication();
+    await request("DELETE", "/session");
+    announceLoginChange();
     needsLogin.set(true);
   };
   const isAnonymous = session.mechanism === "none";
@@ -80,6 +85,11 @@ export function Sidebar({ session, isOnline }: { session: Session; isOnline: boo
             </button>
           )}
         </div>
+        {logout.problem && (
+          <Notice tone="bad">
+            <strong>You are still logged in.</strong> {sentence(logout.problem.detail)}
+          </Notice>
+        )}
         <Segmented label="Theme" options={themes} value={useStore(theme)} onChange={chooseTheme} />
       </footer>
     </aside>
