@@ -1,21 +1,44 @@
-// The console of a secure cluster: logins, a user who may only read one topic, and an operator's screens.
+// The console of a secure cluster: logins, users with few rights, and an operator's screens.
 
-import { expect, test } from "vitest";
-import { patience, startBrowser } from "../../../../../test/support/clients/browser.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { afterAll, expect, onTestFinished, test } from "vitest";
+import { patience, Screen, startBrowser } from "../../../../../test/support/clients/browser.ts";
+import { audience, issuer, Pki } from "../../../../../test/support/security/pki.ts";
 import { orders, startNodes } from "./cluster.ts";
 
-const { varve, url } = await startNodes({ isSecure: true });
+const pki = await Pki.create();
+afterAll(() => pki[Symbol.dispose]());
+const { varve, url } = await startNodes({
+  isSecure: true,
+  environment: {
+    VARVE_SASL_OAUTHBEARER_JWKS_ENDPOINT_URL: pki.jwksUrl,
+    VARVE_SASL_OAUTHBEARER_EXPECTED_ISSUER: issuer,
+    VARVE_SASL_OAUTHBEARER_EXPECTED_AUDIENCE: audience,
+  },
+});
 const open = await startBrowser(url);
 const { security } = varve.admin;
-for (const name of ["orders", "payroll"]) await varve.admin.createTopic({ name, partitions: 1 });
+for (const name of ["orders", "payroll", "secret-live"]) await varve.admin.createTopic({ name, partitions: 1 });
 await varve.send("orders", orders(2));
 
-async function logIn(user: string, link: string) {
+/** Writes to `secret-live` until the test ends. */
+function keepWriting(): void {
+  let isDone = false;
+  const writing = (async () => {
+    while (!isDone) await Promise.all([varve.send("secret-live", orders(1)), sleep(100)]);
+  })();
+  onTestFinished(() => {
+    isDone = true;
+    return writing;
+  });
+}
+
+async function logIn(user: string, link: string, expectedFailures = /40[13]/) {
   await security.createUser(user, "correct-horse");
   await security.createAcls([
     { principal: `User:${user}`, operation: "read", resourceType: "topic", resourceName: "orders" },
   ]);
-  const screen = await open(link, /40[13]/);
+  const screen = await open(link, expectedFailures);
   await screen.fill({ "User name": user, Password: "correct-horse" });
   await screen.click("Log in");
   return screen;
@@ -31,6 +54,49 @@ test("a deep link opens after the login, and a wrong password is reported", asyn
   await screen.click("Log in");
   await screen.sees("SASL_AUTHENTICATION_FAILED");
   await screen.screenshot("login");
+});
+
+test("a logout that fails says so, and every tab follows a logout and the next login", async () => {
+  keepWriting();
+  await security.createUser("gus", "correct-horse");
+  const first = await logIn("fay", "/subjects", /40[13]|net::ERR_/);
+  await first.sees("· fay");
+  await first.page.context().setOffline(true);
+  await first.click("Log out");
+  await first.sees("You are still logged in");
+  await first.screenshot("logout-failed");
+  await first.page.context().setOffline(false);
+  await first.page.getByText("is not responding").waitFor({ state: "detached" });
+
+  const second = new Screen(await first.page.context().newPage());
+  await second.page.goto(`${url}/#/topics`);
+  await second.click("Log out");
+  await first.sees("Log in to Varve");
+  await second.fill({ "User name": "gus ", Password: "correct-horse" });
+  await second.click("Log in");
+  await first.sees("· gus");
+});
+
+test("a token logs in with its subject's rights, until it expires", async () => {
+  keepWriting();
+  await security.createAcls([
+    { principal: "User:robot", operation: "read", resourceType: "topic", resourceName: "secret-live" },
+  ]);
+  const screen = await open("/topics/secret-live", /401/);
+  const logInWith = async (claims: object) => {
+    await screen.fill({ "JSON Web Token": ` ${await pki.token("robot", { ...claims })} ` });
+    await screen.click("Log in");
+  };
+  await screen.click("Token");
+  await logInWith({ aud: "another-service" });
+  await screen.sees("SASL_AUTHENTICATION_FAILED");
+  await screen.screenshotWidths("login-token");
+  // A node allows for 30 s of clock skew, so this token has 15 s left.
+  await logInWith({ exp: Math.floor(Date.now() / 1_000) - 15 });
+  await screen.sees("· robot");
+  await screen.sees(/^customer-/);
+  await screen.sees("Log in to Varve");
+  expect(await screen.rows()).toEqual([]);
 });
 
 test("a user sees only what the ACLs allow, and is told what is denied", async () => {
@@ -49,6 +115,127 @@ test("a user sees only what the ACLs allow, and is told what is denied", async (
   await screen.sees("No group that you may see reads this topic");
   await screen.page.goto(`${url}/#/topics/payroll`);
   await screen.sees("varve acl allow bob describe --topic payroll");
+});
+
+test("a user is not advised to get an allow against a deny", async () => {
+  keepWriting();
+  const deny = { principal: "User:dan", permission: "deny" } as const;
+  await security.createAcls([
+    { ...deny, operation: "all", resourceType: "topic", resourceName: "secret-live" },
+    { ...deny, operation: "write", resourceType: "topic", resourceName: "orders" },
+    { ...deny, operation: "describe", resourceType: "cluster" },
+  ]);
+  const screen = await logIn("dan", "/topics/secret-live");
+  const seesAdvice = async () => {
+    await screen.sees("an administrator must delete it");
+    expect(await screen.page.locator("body").textContent()).not.toContain("acl allow");
+  };
+  await seesAdvice();
+  await screen.click("Nodes");
+  await screen.sees("An ACL denies user dan the describe permission on the cluster");
+  await seesAdvice();
+  await screen.screenshotWidths("denied-by-acl");
+  await screen.page.goto(`${url}/#/topics/orders`);
+  await screen.click('Not allowed. An ACL denies user dan the write permission on topic "orders".');
+  await seesAdvice();
+});
+
+test("pasted names are trimmed, one that matches nothing is rejected, and a user's ACLs include those for all", async () => {
+  keepWriting();
+  const forAll = { principal: "User:*", operation: "read", resourceType: "group", resourceName: "shared" } as const;
+  await security.createAcls([{ principal: "User:nora", operation: "all", resourceType: "cluster" }, forAll]);
+  onTestFinished(async () => void (await security.deleteAcls(forAll)));
+  const screen = await logIn("nora", "/security", /40[013]/);
+  await screen.click("Create user");
+  await screen.fill({ Name: "..", Password: "tr0ub4dor", "Repeat password": "tr0ub4dor" });
+  await screen.click("Create");
+  await screen.sees("is reserved");
+  await screen.fill({ Name: " eve " });
+  await screen.click("Create");
+  await screen.sees("Created user eve");
+
+  await screen.page.getByRole("row", { name: "eve" }).getByRole("link", { name: "ACLs" }).click();
+  await screen.sees("Every user");
+  await screen.click("Create ACL");
+  await screen.click("Deny");
+  await screen.click("Prefix");
+  await screen.page.getByLabel("read", { exact: true }).check();
+  await screen.fill({ User: "eve ", Prefix: "secret-*" });
+  await screen.click("Create");
+  await screen.sees('is not a wildcard; use the prefix "secret-"');
+  await screen.fill({ Prefix: "secret- " });
+  await screen.click("Create");
+  await expect
+    .poll(async () => (await screen.rows()).map((row) => row.slice(0, 3)), patience)
+    .toEqual([
+      ["Every user", "allow read", "Group or queue shared"],
+      ["eve", "deny read", "Topic prefix secret-"],
+    ]);
+  await screen.screenshotWidths("acls-of-user");
+  await screen.click("Show all");
+  await screen.sees("nora", screen.page.getByRole("table"));
+
+  await screen.click("Quotas");
+  await screen.click("Set quota");
+  await screen.fill({ User: "User:eve", "Client id": "loader ", "Produce rate": "1MB" });
+  await screen.click("Save");
+  await screen.sees('the name is just "eve"');
+  await screen.fill({ User: "eve " });
+  await screen.click("Save");
+  await expect.poll(() => security.listClientQuotas(), patience).toMatchObject([{ user: "eve", clientId: "loader" }]);
+
+  await screen.click("Users");
+  await screen.click("Delete eve");
+  await screen.fill({ "Type the name to confirm": "eve " });
+  await screen.click("Delete user");
+  await screen.sees("Deleted user eve");
+});
+
+test("a user with few rights sees a group and a queue, and can do only what it is granted", async () => {
+  await varve.admin.groups.seek("billing", "start", { topics: ["secret-live"] });
+  await varve.admin.groups.seek("hidden", "start", { topics: ["secret-live"] });
+  keepWriting();
+  const handled = Promise.withResolvers<void>();
+  const worker = varve.work("secret-live", { group: "mailer" }, () => handled.resolve());
+  await handled.promise;
+  await worker.close();
+  const grant = (operation: "describe" | "read") =>
+    security.createAcls([
+      { principal: "User:vera", operation, resourceType: "topic", resourceName: "secret-live" },
+      { principal: "User:vera", operation, resourceType: "group", resourceName: "billing" },
+      { principal: "User:vera", operation, resourceType: "group", resourceName: "mailer" },
+    ]);
+  await grant("describe");
+  const screen = await logIn("vera", "/groups");
+  const actions = () =>
+    expect.poll(() => screen.page.locator("main button:enabled:not(.reason, .copy)").allTextContents(), patience);
+  await screen.sees("1 group");
+  await screen.click("billing");
+  await screen.sees("secret-live", screen.region("Offsets"));
+  await actions().toEqual([]);
+  await screen.click('Not allowed. User vera lacks the read permission on group "billing".');
+  await screen.sees("varve acl allow vera read --group billing");
+  await screen.page.goto(`${url}/#/groups/hidden`);
+  await screen.sees("varve acl allow vera describe --group hidden");
+
+  await screen.click("Queues");
+  await screen.click("mailer");
+  await expect.poll(() => screen.figure("Depth"), patience).toMatch(/^[1-9]/);
+  await actions().toEqual([]);
+  await screen.page.getByRole("link", { name: "Dead letters" }).click();
+  await screen.sees("Access denied");
+  await screen.page.getByRole("link", { name: "Waiting" }).click();
+  await screen.sees("varve acl allow vera read --group mailer");
+  expect(await screen.rows()).toEqual([]);
+  await screen.screenshotWidths("queue-denied");
+
+  await grant("read");
+  await screen.page.reload();
+  await screen.sees("customer-0");
+  await actions().toContain("Purge");
+  for (const name of ["Add job", "Pause", "Rate limit", "Delete"]) await actions().not.toContain(name);
+  await screen.page.goto(`${url}/#/groups/billing`);
+  await actions().toEqual(["Reset offsets"]);
 });
 
 test("deleting the user ends the tail and shows the login form", async () => {
