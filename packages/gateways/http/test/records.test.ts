@@ -4,6 +4,7 @@ import { Buffer } from "node:buffer";
 import { gzipSync } from "node:zlib";
 import type { Varve } from "@varve/client";
 import { startCluster, type TestCluster } from "@varve/testing";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type Call, httpClient } from "./http.ts";
 
@@ -111,6 +112,78 @@ describe("read", () => {
     expect((await pages(`${path}?limit=70`, "end", "previous")).reverse().flat()).toEqual(all);
   });
 
+  test("pages give each record of a random topic once, whatever its timestamps, while it is written to", async () => {
+    const timestamp = fc.oneof(
+      fc.constant(startMs),
+      fc.integer({ min: startMs, max: startMs + 20 }),
+      fc.constantFrom(0, startMs - 86_400_000, startMs + 3_000_000),
+    );
+    const writes = fc.array(
+      fc.array(fc.record({ partition: fc.nat(), timestamp }), { minLength: 1, maxLength: 40, size: "max" }),
+      { minLength: 1, maxLength: 3 },
+    );
+    let run = 0;
+    const property = fc.asyncProperty(
+      fc.constantFrom(1, 2, 5, 34),
+      writes,
+      fc.integer({ min: 3, max: 30 }),
+      async (count, batches, limit) => {
+        const name = `random-${run++}`;
+        const route = `${await create(name, count, { "retention.ms": -1 })}?limit=${limit}`;
+        const ends = Array<number>(count).fill(0);
+        const write = (batch: (typeof batches)[number]) => {
+          const placed = batch.map((record) => ({ ...record, partition: record.partition % count }));
+          return varve.send(
+            name,
+            placed.map((record) => ({ ...record, value: `${record.partition}:${ends[record.partition]!++}` })),
+          );
+        };
+        const places = (untils: number[]) =>
+          untils.flatMap((end, partition) => Array.from({ length: end }, (_, at) => `${partition}:${at}`));
+        // The sort is stable, so this checks each partition's order too.
+        const byPartition = (found: unknown[]) =>
+          (found as string[]).toSorted((one, other) => parseInt(one, 10) - parseInt(other, 10));
+        for (const batch of batches) await write(batch);
+        const [newest, oldest] = await Promise.all(
+          ["end", "start"].map(async (from) => (await call(`GET ${route}&from=${from}`)).json),
+        );
+        const earlier = [...ends];
+        await write(batches[0]!);
+        const rest = (start: string, link: "cursor" | "previous") => pages(route, `start&${start}`, link);
+        const older = await rest(`cursor=${newest.previous}`, "previous");
+        expect(byPartition([...older.toReversed().flat(), ...valuesOf(newest)])).toEqual(places(earlier));
+        const newer = await rest(`cursor=${oldest.cursor}`, "cursor");
+        expect(byPartition([...valuesOf(oldest), ...newer.flat()])).toEqual(places(ends));
+        expect(newer.slice(0, -1).filter((page) => page.length !== limit)).toEqual([]);
+
+        const half = earlier[0]! >> 1;
+        const { json } = await call(
+          `GET /v1/topics/${name}/records?limit=1000&cursor=${newest.cursor}&before=0:${half}`,
+        );
+        expect(byPartition(valuesOf(json))).toEqual(places(earlier.with(0, half)));
+        await varve.admin.deleteTopic(name);
+      },
+    );
+    await fc.assert(property, { seed: 1, numRuns: 12 });
+  });
+
+  test("a page of many partitions reads few more records than it returns", async () => {
+    const wide = await create("wide", 40);
+    const values = Array.from({ length: 4_000 }, (_, at) => String(at));
+    await varve.send(
+      "wide",
+      values.map((value, at) => ({ value, partition: at % 40, timestamp: startMs + at })),
+    );
+    for (const [from, expected] of [
+      ["start", values.slice(0, 100)],
+      ["end", values.slice(-100)],
+    ] as const) {
+      const { json } = await call(`GET ${wide}?from=${from}`);
+      expect(valuesOf(json)).toEqual(expected);
+      expect(json.scanned).toBeLessThan(600);
+    }
+  });
+
   test("the pages of a time range hold exactly its records, though one is early and one late", async () => {
     await varve.admin.createTopic({ name: "strays", partitions: 1 });
     const seconds = [0, 99, 1, 2, 3, 4, 5, 6, 7, 3, 8];
@@ -131,6 +204,9 @@ describe("read", () => {
     ["from=1:29,2:44", ["49", "290"]],
     ["from=1:29,2:44&partition=1", ["290"]],
     ["from=1:28,2:43&until=1:29,2:44", ["48", "280"]],
+    ["from=%201:@29%20", ["290"]],
+    ["from=%2029%0A&partition=1", ["290"]],
+    [`from=${new Date(startMs + 298_000).toISOString().replace("T", " ").replace("Z", " UTC+00:00")}`, ["298", "299"]],
     ["from=now", []],
     ["from=end&limit=2&filter=value < 20", ["18", "19"]],
   ])("%s", async (query, values) => {
@@ -142,6 +218,8 @@ describe("read", () => {
     ["from=2026-02-30", 400],
     ["form=start", 400],
     ["from=0:1&partition=1", 400],
+    ["from=3:30 UTC", 400],
+    ["before=0:1", 400],
     ["cursor=nonsense", 400],
     ["partition=4", 404],
     ["filter=value.all(a, a in value)", 400],

@@ -10,11 +10,6 @@ import { type ReadRecord, Scanner, type ScanOptions, type Span, sizeOf } from ".
 
 export interface PageQuery extends Omit<ScanOptions, "timeRange"> {
   readonly limit: number;
-  /**
-   * Allows a page with fewer records than the limit, so that fewer scanned records are left for the next page to
-   * scan again.
-   */
-  readonly mayBeShort?: boolean | undefined;
 }
 
 export interface Page {
@@ -28,71 +23,112 @@ export interface Page {
   readonly scanned: number;
 }
 
-/** The records that the read of one page has found in one partition. */
-class Lane {
+/** A place in the merged order of partitions. */
+interface Rank {
+  /** The latest timestamp up to here in the partition. A backward read negates it, and `tieBreak` too. */
+  time: number;
+  readonly tieBreak: number;
+}
+
+/** How far the read of one page has got in one partition. */
+interface Lane extends Rank {
   readonly partition: number;
-  /** The partition's matching records, ordered in the direction of the read. */
-  readonly records: ConsumerRecord[] = [];
-  /** The offset that the read of the page has reached in this partition. */
+  /** The offset that the scan has reached. */
   frontier: number;
-  /** How many of `records` are in the page. */
-  taken = 0;
-  readonly #recordsMax: number;
-  readonly #bytesMax: number;
+  /** The offset of the first match, in the direction of the read, that the page leaves out. */
+  leftOut?: number;
+}
+
+const compare = (one: Rank, other: Rank) => one.time - other.time || one.tieBreak - other.tieBreak;
+
+/**
+ * Keeps the first records of the merged partitions, whichever partition is scanned first. Once they fill a page,
+ * most other partitions need only one record read to tell that they come later.
+ */
+class Selection {
+  readonly limit: number;
+  readonly #sign: 1 | -1;
+  readonly #entries: (Rank & { readonly lane: Lane; readonly record: ConsumerRecord; readonly bytes: number })[] = [];
   #bytes = 0;
+  /** The rank of the last record of a full page. */
+  #cutoff: Rank | undefined;
 
-  constructor(partition: number, frontier: number, recordsMax: number, bytesMax: number) {
-    this.partition = partition;
-    this.frontier = frontier;
-    this.#recordsMax = recordsMax;
-    this.#bytesMax = bytesMax;
+  /** @param sign 1 selects the oldest records, and -1 the newest. */
+  constructor(limit: number, sign: 1 | -1) {
+    this.limit = limit;
+    this.#sign = sign;
   }
 
-  get isFull(): boolean {
-    return this.records.length >= this.#recordsMax || this.#bytes >= this.#bytesMax;
+  /** Whether the lane's next record could be in the page. */
+  wants(lane: Lane): boolean {
+    return lane.leftOut === undefined && (this.#cutoff === undefined || compare(lane, this.#cutoff) < 0);
   }
 
-  add(record: ConsumerRecord): void {
-    this.records.push(record);
-    this.#bytes += sizeOf(record);
+  /** @returns whether the lane's next record could be in the page. */
+  add(lane: Lane, record: ConsumerRecord): boolean {
+    lane.time = Math.max(lane.time, this.#sign * record.timestamp);
+    if (!this.wants(lane)) {
+      lane.leftOut ??= record.offset;
+      return false;
+    }
+    const bytes = sizeOf(record);
+    this.#entries.push({ time: lane.time, tieBreak: lane.tieBreak, lane, record, bytes });
+    this.#bytes += bytes;
+    // The slack spreads the cost of a sort over many records.
+    const slack = this.#cutoff === undefined ? 1 : 1.25;
+    if (this.#entries.length >= slack * this.limit || this.#bytes >= slack * pageBytesMax) this.#trim();
+    return this.wants(lane);
+  }
+
+  /** Returns the page's records, in the direction of the read. */
+  finish(): ConsumerRecord[] {
+    this.#trim();
+    return this.#entries.map(({ record }) => record);
+  }
+
+  #trim(): void {
+    // The sort is stable, so each partition keeps its order.
+    const entries = this.#entries.sort(compare);
+    while (entries.length > this.limit || this.#bytes - (entries.at(-1)?.bytes ?? 0) >= pageBytesMax) {
+      const { lane, record, bytes } = entries.pop()!;
+      lane.leftOut = record.offset;
+      this.#bytes -= bytes;
+    }
+    if (entries.length === this.limit || this.#bytes >= pageBytesMax) this.#cutoff = entries.at(-1);
   }
 }
 
 /**
- * How many offsets a backward read fetches first. A log can only be read forward, so a backward read fetches ever
+ * The most offsets that a backward read fetches first. A log can only be read forward, so a backward read fetches ever
  * earlier ranges of offsets, which start small and grow.
  */
 const firstWindowOffsets = 16;
 /** The target number of bytes that a backward read fetches in one step, over all partitions together. */
 const roundBytes = 4_194_304;
-/**
- * The most parts into which a page is divided among partitions. With smaller parts, each partition would fetch
- * more than it keeps.
- */
-const sharesMax = 8;
 
 /** Reads one page of a range's records. They keep their fetch responses in memory, so render them soon. */
 export async function readPage(
   varve: Varve,
   range: ReadRange,
-  { limit, mayBeShort, filter, decoding, quota }: PageQuery,
+  { limit, filter, decoding, quota }: PageQuery,
   signal: AbortSignal,
 ): Promise<Page> {
   const { cursor, bounds } = range;
   const isForward = cursor.direction === "newer";
   if (quota !== undefined) await awaitQuota(varve.raw.ports.clock, quota, Number.POSITIVE_INFINITY, signal);
   const scanner = new Scanner(varve, range.topic, { timeRange: range.timeRange, filter, decoding, quota });
-  const shares = mayBeShort ? Math.min(sharesMax, cursor.offsets.size) : 1;
+  const sign = isForward ? 1 : -1;
+  const selection = new Selection(limit, sign);
   const lanes = [...cursor.offsets].map(
-    ([partition, offset]) => new Lane(partition, offset, limit / shares, pageBytesMax / shares),
+    ([partition, frontier]): Lane => ({ partition, frontier, time: -Infinity, tieBreak: sign * partition }),
   );
-  await (isForward ? scanForward : scanBackward)(scanner, lanes, range, signal);
-  const records = merge(lanes, limit, isForward ? 1 : -1);
+  await (isForward ? scanForward : scanBackward)(scanner, selection, lanes, range, signal);
+  const records = selection.finish();
   const offsets = new Map(
-    lanes.map(({ partition, records: found, taken, frontier }) => {
-      const left = found[taken]?.offset;
-      return [partition, left === undefined ? frontier : left + (isForward ? 0 : 1)];
-    }),
+    lanes.map(({ partition, leftOut, frontier }) => [
+      partition,
+      leftOut === undefined ? frontier : leftOut + (isForward ? 0 : 1),
+    ]),
   );
   return {
     records: isForward ? records : records.reverse(),
@@ -107,6 +143,7 @@ export async function readPage(
 
 async function scanForward(
   scanner: Scanner,
+  selection: Selection,
   lanes: readonly Lane[],
   { bounds }: ReadRange,
   signal: AbortSignal,
@@ -116,10 +153,7 @@ async function scanForward(
       partition: lane.partition,
       next: lane.frontier,
       end: bounds.get(lane.partition)!.end,
-      found(record) {
-        lane.add(record);
-        return !lane.isFull;
-      },
+      found: (record) => selection.add(lane, record),
     }),
   );
   const progress = () => {
@@ -131,6 +165,7 @@ async function scanForward(
 
 async function scanBackward(
   scanner: Scanner,
+  selection: Selection,
   lanes: readonly Lane[],
   { bounds }: ReadRange,
   signal: AbortSignal,
@@ -139,8 +174,8 @@ async function scanBackward(
   const progress = ({ next, end }: Span) => {
     scanner.mayStop ||= next >= end;
   };
-  for (let width = firstWindowOffsets; !scanner.isSpent;) {
-    const open = lanes.filter((lane) => !lane.isFull && lane.frontier > bounds.get(lane.partition)!.start);
+  for (let width = Math.min(firstWindowOffsets, Math.ceil((2 * selection.limit) / lanes.length)); !scanner.isSpent;) {
+    const open = lanes.filter((lane) => selection.wants(lane) && lane.frontier > bounds.get(lane.partition)!.start);
     if (open.length === 0) return;
     const windows = open.map((lane) => {
       const { partition, frontier: end } = lane;
@@ -157,33 +192,9 @@ async function scanBackward(
     );
     for (const { lane, start, records, span } of windows) {
       if (span.next < span.end) continue;
-      for (const record of records.reverse()) lane.add(record);
+      for (const record of records.reverse()) selection.add(lane, record);
       lane.frontier = start;
     }
     width = Math.ceil(width * Math.min(8, Math.max(1, roundBytes / (scanner.bytes - bytesBefore))));
   }
-}
-
-/**
- * Merges the partitions' records into one page by timestamp.
- * @param sign 1 takes the oldest records first, and -1 the newest.
- */
-function merge(lanes: readonly Lane[], limit: number, sign: 1 | -1): ConsumerRecord[] {
-  const rank = (lane: Lane) => sign * lane.records[lane.taken]!.timestamp;
-  // The lane to take from is last.
-  const heads = lanes
-    .filter(({ records }) => records.length > 0)
-    .sort((one, other) => rank(other) - rank(one) || sign * (other.partition - one.partition));
-  const records: ConsumerRecord[] = [];
-  for (let bytes = 0; heads.length > 0 && records.length < limit && bytes < pageBytesMax;) {
-    const lane = heads.pop()!;
-    const record = lane.records[lane.taken++]!;
-    records.push(record);
-    bytes += sizeOf(record);
-    if (lane.taken < lane.records.length)
-      heads.splice(heads.findLastIndex((head) => rank(head) >= rank(lane)) + 1, 0, lane);
-    // Its next record is not known, and may come before those of the other lanes.
-    else if (lane.isFull) break;
-  }
-  return records;
 }

@@ -38,6 +38,11 @@ export interface Span {
 const recordOverheadBytes = 64;
 const fetchBytesMax = 1_048_576;
 /**
+ * The most partitions that are fetched at a time; the others wait for their turn. A broker reads a batch of each
+ * partition in a request, also of those that no longer fit into the response.
+ */
+const fetchedPartitionsMax = 32;
+/**
  * How long a read of a page may spend on a batch that arrives after the read's time is up, as happens under a
  * quota.
  */
@@ -103,6 +108,8 @@ export class Scanner {
       onOutOfRange: "earliest",
     } as const;
     await using consumer = this.#varve.consume(assignments, options);
+    const waiting = [...open.keys()].slice(fetchedPartitionsMax);
+    if (waiting.length > 0) await consumer.ready({ signal }).then(() => consumer.pause(...waiting));
     while (open.size > 0 && !this.isSpent) {
       const batch = await consumer.take({ signal });
       if (batch === undefined) throw new ClusterError("BROKER_NOT_AVAILABLE", "this node is shutting down");
@@ -113,9 +120,11 @@ export class Scanner {
       this.#options.quota?.charge(batch.byteLength);
       if (isWanted) span.next = Math.max(span.next, Math.min(batch.nextOffset, span.end));
       progress(span);
-      if (isWanted && span.next < span.end) continue;
-      open.delete(span.partition);
+      if (!isWanted || span.next >= span.end) open.delete(span.partition);
+      else if (waiting.length === 0) continue;
+      else waiting.push(span.partition);
       consumer.pause(span.partition);
+      if (waiting.length > 0) consumer.resume(waiting.shift()!);
     }
   }
 

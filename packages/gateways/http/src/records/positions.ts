@@ -1,8 +1,9 @@
 // Parses the query parameters that say where a read starts and ends.
 
-import { decodeCursor, type Start } from "@varve/gateway";
+import { type Cursor, decodeCursor, type Start } from "@varve/gateway";
 import {
   ClusterError,
+  isPartitionOffsets,
   type LogPlace,
   parseLogPlace,
   parseRangeBound,
@@ -15,7 +16,7 @@ import {
  * @throws {ClusterError} INVALID_REQUEST
  */
 export function parsePlace(name: string, given: string, nowMs: number): LogPlace {
-  const parsed = parseLogPlace(name, normalized(given).slice(0, 100), nowMs);
+  const parsed = parseLogPlace(name, normalized(given), nowMs);
   if ("problem" in parsed) throw new ClusterError("INVALID_REQUEST", parsed.problem);
   return parsed.place;
 }
@@ -29,18 +30,30 @@ export function parseBound(name: string, given: string, nowMs: number): RangeBou
 
 /** Parses where a read starts. A cursor overrides `from`, except as the start of a time range that it does not carry. */
 export function parseStart(
-  { from, cursor }: { readonly from: string; readonly cursor?: string | undefined },
+  { from, cursor, before }: { readonly from: string } & Partial<Record<"cursor" | "before", string | undefined>>,
   until: RangeBound,
   nowMs: number,
 ): Start {
+  if (cursor === undefined && before !== undefined) throw new ClusterError("INVALID_REQUEST", "before needs a cursor");
   if (cursor === undefined) return parseBound("from", from, nowMs);
   const parsed = parseRangeBound("from", normalized(from), nowMs);
   const fromMs = "place" in parsed ? timeRangeOf(parsed.place, until)?.fromMs : undefined;
-  return { cursor: { fromMs, ...decodeCursor(cursor) } };
+  const given = { fromMs, ...decodeCursor(cursor) };
+  return { cursor: before === undefined ? given : turnBack(given, parseBound("before", before, nowMs)) };
+}
+
+/** Turns a cursor toward the records before it. Listed offsets replace its own in their partitions. */
+function turnBack(cursor: Cursor, before: RangeBound): Cursor {
+  if (before !== "latest" && !isPartitionOffsets(before))
+    throw new ClusterError("INVALID_REQUEST", "before is end, or offsets as in 0:17,2:40");
+  const listed = before === "latest" ? {} : before.offsets;
+  const offsets = new Map([...cursor.offsets].map(([partition, offset]) => [partition, listed[partition] ?? offset]));
+  return { ...cursor, direction: "older", offsets };
 }
 
 function normalized(given: string): string {
-  if (/^\d{1,9}$/.test(given)) return `@${given}`;
+  const text = given.trim();
+  if (/^\d{1,9}$/.test(text)) return `@${text}`;
   // An unescaped + in a URL arrives as a space.
-  return given.length > 100 ? given : given.replace(/(:[\d.]+) (\d\d(?::?\d\d)?)$/, "$1+$2");
+  return text.length > 100 ? text : text.replace(/(:[\d.]+(?: UTC)?) (\d\d(?::?\d\d)?)$/, "$1+$2");
 }

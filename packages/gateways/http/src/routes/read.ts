@@ -57,6 +57,7 @@ const schema = {
         { default: "end" },
       ),
       cursor: text("The `cursor` or `previous` of another page. It replaces `from` and `partition`."),
+      before: text("Reads back from `cursor`: from its `end`, or in some partitions from offsets as in 0:17,2:40."),
       partition: { ...array(integer(undefined, { minimum: 0, maximum: int32Max }), "Default: all."), minItems: 1 },
       limit: integer(
         `Default ${defaultLimit}, and a page has at most ${pageRecordsMax}. An export has no limit by default.`,
@@ -64,7 +65,9 @@ const schema = {
           minimum: 1,
         },
       ),
-      filter: text("A CEL expression over key, value, text, headers, partition, offset and timestamp."),
+      filter: text(
+        "A CEL expression over a record's key, value, text, headers, partition, offset, timestamp and more.",
+      ),
       values: valueFormat,
       decode: decodeOption,
       format: text("Defaults to the accept header's type, or json.", { enum: ["json", "jsonl", "csv"] }),
@@ -111,7 +114,7 @@ export function readRoute(app: App, { gateway, memory }: AppContext): void {
     const options = { partitions: query.partition, logs, allowPendingEnd: format === "json" && until === "latest" };
     const range = await locateRange(varve, { topic, start, until, ...options }, signal);
     const read: ReadNextPage = async (part, limit) => {
-      const pageQuery = { limit, filter, decoding, quota, mayBeShort: format !== "json" };
+      const pageQuery = { limit, filter, decoding, quota };
       const page = await slots.run(caller, (within) => readPage(varve, part, pageQuery, within));
       // The permission may have been revoked during a wait or a download.
       if (!needed.every((operation) => caller.permissions.allows(operation, resource))) requireRead();
