@@ -13,20 +13,21 @@ export function isPartitionOffsets(bound: unknown): bound is PartitionOffsets {
   return typeof bound === "object" && bound !== null && "offsets" in bound;
 }
 
-/** Like `parseLogPlace`, but also takes partitions with their offsets, as in `0:17,2:40`. */
+/** Like `parseLogPlace`, but also takes partitions with their offsets, as in `0:17,2:40` or `3:@30`. */
 export function parseRangeBound(
   name: string,
   text: string,
   nowMs: number,
 ): { readonly place: RangeBound } | { readonly problem: string } {
-  if (!/^\d+:/.test(text)) return parseLogPlace(name, text.slice(0, 100), nowMs);
+  if (!/^\s*\d+:/.test(text)) return parseLogPlace(name, text, nowMs);
   const offsets: Record<number, number> = {};
   for (const pair of text.split(",")) {
     // A leading zero more likely belongs to a time of day.
-    const [, partition, offset] = (/^(0|[1-9]\d{0,8}):(0|[1-9]\d{0,14})$/.exec(pair.trim()) ?? []).map(Number);
+    const [, partition, offset] = (/^(0|[1-9]\d{0,8}):@?(0|[1-9]\d{0,14})$/.exec(pair.trim()) ?? []).map(Number);
     if (partition === undefined) {
       const given = JSON.stringify(pair.slice(0, 100));
-      return { problem: `${name} lists partition:offset pairs as in 0:17,2:40, not ${given}; a time needs its date` };
+      const forms = "partition:offset pairs as in 3:@30 or 0:17,2:40";
+      return { problem: `${name} lists ${forms}, not ${given}; a time needs its date, as in 2026-05-01 03:30` };
     }
     if (partition in offsets) return { problem: `${name} lists partition ${partition} twice` };
     offsets[partition] = offset!;

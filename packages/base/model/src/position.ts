@@ -29,18 +29,20 @@ export function resolveLogPlace<Input>(input: Input, nowMs: number): LogPlace | 
 }
 
 const dateTime =
-  /^(\d{4})-(\d\d)-(\d\d)(?:[T ](\d\d):(\d\d)(?::(\d\d)(?:\.(\d+))?)?)?(?: ?(?:Z|UTC|GMT)|(?<=:.*) ?([+-])(\d\d)(?::?(\d\d))?)?$/i;
+  /^(\d{4})-(\d\d)-(\d\d)(?:[T ](\d\d):(\d\d)(?::(\d\d)(?:\.(\d+))?)?)?( ?(?:Z|UTC|GMT)|(?<=:.*) ?(?:UTC|GMT)?([+-])(\d\d|\d(?!\d))(?::?(\d\d))?)?$/i;
 
 /**
  * Parses a position in a log: `start`, `end`, `@42`, `now`, `-1h30m`, `2026-05-01T12:00:00Z` (UTC without a zone),
- * or milliseconds since the Unix epoch.
+ * or milliseconds since the Unix epoch. It also takes times as the console prints them, such as
+ * `2026-05-01 14:00:00.250 UTC+02:00` and `5 min ago`, and ignores surrounding white space.
  * @param name the flag or parameter to name in an error message.
  */
 export function parseLogPlace(
   name: string,
-  text: string,
+  given: string,
   nowMs: number,
 ): { readonly place: LogPlace } | { readonly problem: string } {
+  const text = given.trim().slice(0, 100);
   if (text === "start" || text === "earliest") return { place: "earliest" };
   if (text === "end" || text === "latest") return { place: "latest" };
   if (/^@\d+$/.test(text) && Number.isSafeInteger(Number(text.slice(1))))
@@ -55,15 +57,22 @@ function parseTime(text: string, nowMs: number): number | undefined {
   if (text === "now") return nowMs;
   // The years 2001 to 2286. Other lengths are more likely offsets, seconds or microseconds.
   if (/^\d{13}$/.test(text)) return Number(text);
-  if (!text.startsWith("-")) return parseDateTime(text);
-  const agoMs = parseDuration(text.slice(1).trim());
+  const ago = text.startsWith("-") ? text.slice(1) : /^(.*) ago$/.exec(text)?.[1];
+  if (ago === undefined) return parseDateTime(text);
+  const agoMs = parseDuration(ago.trim().replace("min", "m"));
   return agoMs === undefined ? undefined : Math.max(0, nowMs - agoMs);
+}
+
+/** Parses a date and time that names its zone into Unix milliseconds. Undefined for any other text. */
+export function parseZonedTime(text: string): number | undefined {
+  const match = dateTime.exec(text.trim());
+  return match?.[4] === undefined || match[8] === undefined ? undefined : parseDateTime(match[0]);
 }
 
 function parseDateTime(text: string): number | undefined {
   const match = dateTime.exec(text);
   if (match === null) return undefined;
-  const [year = 0, month = 0, day = 0, hour = 0, minute = 0, second = 0, , , zoneHours = 0, zoneMinutes = 0] = match
+  const [year = 0, month = 0, day = 0, hour = 0, minute = 0, second = 0, , , , zoneHours = 0, zoneMinutes = 0] = match
     .slice(1)
     .map((digits) => Number(digits ?? 0));
   const millisecond = Number((match[7] ?? "").padEnd(3, "0").slice(0, 3));
@@ -71,13 +80,14 @@ function parseDateTime(text: string): number | undefined {
   const days = epochDaysOf(year, month, day);
   if (month < 1 || month > 12 || day < 1 || days >= epochDaysOf(year, month + 1, 1)) return undefined;
   if (minute > 59 || second > 59 || timeMs > 86_400_000 || zoneHours > 23 || zoneMinutes > 59) return undefined;
-  return days * 86_400_000 + timeMs - (match[8] === "-" ? -1 : 1) * (zoneHours * 60 + zoneMinutes) * 60_000;
+  return days * 86_400_000 + timeMs - (match[9] === "-" ? -1 : 1) * (zoneHours * 60 + zoneMinutes) * 60_000;
 }
 
 function hint(text: string): string {
   if (/^-\d+$/.test(text)) return `; add a unit, as in ${text}m or ${text}ms`;
   if (/^\d{10}$/.test(text)) return `; write @${text} for an offset or ${text}000 for a Unix time`;
   if (/^\d+$/.test(text)) return `; write @${text} for an offset`;
+  if (/^\d\d?:\d\d/.test(text)) return "; a time needs its date";
   if (parseDuration(text) !== undefined) return `; did you mean -${text}?`;
   return dateTime.test(text) ? "; that date or time does not exist" : "";
 }

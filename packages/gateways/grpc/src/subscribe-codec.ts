@@ -46,7 +46,7 @@ export function decodeSubscribeRequest(message: Uint8Array, nowMs: number): Subs
       for (const packed = new WireReader(reader.bytes()); packed.more;) partitions.push(packed.uint32());
     else reader.skip(tag);
   }
-  const parsed = parseLogPlace("start", start.slice(0, 100) || "end", nowMs);
+  const parsed = parseLogPlace("start", start || "end", nowMs);
   if ("problem" in parsed) throw invalid(parsed.problem);
   return {
     topics,

@@ -1,7 +1,7 @@
 // The rules of an envelope: a JSON object with a record's fields. `varve produce` and the HTTP API
 // each find the members in their own way, and read them here. See docs/reference/input.md.
 
-import { ClusterError, parseLogPlace } from "@varve/model";
+import { ClusterError, parseZonedTime } from "@varve/model";
 import { toField, toHeaders, toKey } from "./fields.ts";
 import { excerpt, unquote } from "./source.ts";
 
@@ -139,10 +139,8 @@ function toJobField(field: keyof EnvelopeJob, source: string): string | number |
   }
   if (/^[-\d]/.test(source)) return Number(source);
   if (field === "priority" || field === "expiresInMs") throw wrong("a number");
-  const hasZone = isText && /:\d\d(\.\d+)? ?(Z|UTC|GMT|[+-]\d\d(:?\d\d)?)"$/i.test(source);
-  const parsed = hasZone ? parseLogPlace(field, unquote(source), 0) : undefined;
-  const place = parsed !== undefined && "place" in parsed ? parsed.place : undefined;
-  if (typeof place === "object" && "timestamp" in place) return place.timestamp;
+  const timeMs = isText ? parseZonedTime(unquote(source)) : undefined;
+  if (timeMs !== undefined) return timeMs;
   throw wrong('Unix milliseconds, or a time with its zone, as in "2030-05-01T12:00:00Z"');
 }
 

@@ -2,7 +2,7 @@
 
 import { Buffer } from "node:buffer";
 import type { JobOptions } from "@varve/client";
-import { jobIdBytesMax } from "@varve/model";
+import { jobIdBytesMax, parseZonedTime } from "@varve/model";
 import { UsageError } from "../../definition/command.ts";
 import { InputError, type InputRecord, type InputRecords } from "./input-record.ts";
 import type { ProduceFlags } from "./reader.ts";
@@ -13,8 +13,7 @@ import type { ProduceFlags } from "./reader.ts";
  */
 export function jobOptionsOf(flags: ProduceFlags): JobOptions | undefined {
   const { delay: delayMs, "job-id": jobId, priority, "expires-in": expiresInMs, "expires-at": expiry } = flags;
-  const hasZone = /^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/.test(expiry ?? "");
-  const expiresAt = expiry === undefined ? undefined : hasZone ? Date.parse(expiry) : Number.NaN;
+  const expiresAt = expiry === undefined ? undefined : (parseZonedTime(expiry) ?? Number.NaN);
   const problems = [
     jobId !== undefined &&
       (jobId === "" || Buffer.byteLength(jobId) > jobIdBytesMax) &&

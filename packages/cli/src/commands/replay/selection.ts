@@ -14,7 +14,7 @@ export function parseBound(flag: string, text: string): Bound {
   if (text.startsWith("group:")) return { group: text.slice("group:".length) };
   const nowMs = Date.now();
   const place = parseRangeFlag(flag, text, nowMs);
-  if (typeof place === "string" || !("timestamp" in place) || /^\s*\d/.test(text)) return place;
+  if (typeof place === "string" || !("timestamp" in place) || /^\s*\d(?!.* ago)/.test(text)) return place;
   // The parser clamps at the Unix epoch, and that does not move with the clock.
   return place.timestamp <= 0 ? { timestamp: 0 } : { agoMs: nowMs - place.timestamp };
 }

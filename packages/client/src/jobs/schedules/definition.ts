@@ -97,7 +97,7 @@ export function toTiming(times: ScheduleTimes, otherNames: readonly string[] = [
   const { cron, timeZone, everyMs, startAt, endAt } = times;
   return {
     cron: checkText("cron", cron),
-    timeZone: checkText("timeZone", timeZone),
+    timeZone: checkText("timeZone", timeZone)?.trim(),
     everyMs: checkInteger("everyMs", everyMs),
     startAtMs: checkInteger("startAt", isDate(startAt) ? startAt.getTime() : startAt),
     endAtMs: checkInteger("endAt", isDate(endAt) ? endAt.getTime() : endAt),

@@ -12,9 +12,16 @@ export function zoneOffsetAt(ms: number): number {
   return isUtc.value ? 0 : -new Date(ms).getTimezoneOffset();
 }
 
-/** Adds the chosen zone to a typed date or time without one, which the API would take as UTC. */
-export function withZone(position: string): string {
-  const [, date, clock = "00:00:00"] = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d[:\d.]*))?$/i.exec(position.trim()) ?? [];
+/**
+ * Prepares a typed position for the parser that the API shares with the command line. A date or time gets the
+ * chosen zone, since the parser would take it as UTC. So does `3:30`, which it then rejects for its missing date
+ * instead of reading partition 3. An offset loses the commas that the console prints in it.
+ */
+export function withZone(typed: string): string {
+  const position = typed.trim();
+  if (/^@?\d{1,3}(,\d{3})+$/.test(position)) return `@${position.replace(/\D/g, "")}`;
+  if (/^([01]?\d|2[0-3]):[0-5]\d$/.test(position)) return `${position} ${zoneName(zoneOffsetAt(Date.now()))}`;
+  const [, date, clock = "00:00:00"] = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d[:\d.]*))?$/i.exec(position) ?? [];
   const offset = zoneOffsetAt(Date.parse(`${date}T${clock}`));
   return date === undefined || !offset ? position : `${date}T${clock}${zoneSuffix(offset)}`;
 }
