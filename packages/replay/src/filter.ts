@@ -38,6 +38,8 @@ const variableTypes = {
   key: "dyn",
   value: "dyn",
   text: "dyn",
+  keyText: "string",
+  valueText: "string",
   headers: "map<string, dyn>",
   partition: "int",
   offset: "int",
@@ -136,8 +138,9 @@ function whyUndecoded(bytes: Uint8Array | null, decoded: DecodedField | undefine
   return `, and does not fit schema ${id}: ${decoded.error}`;
 }
 
-function needOf(node: ASTNode, variable: string): "required" | undefined {
-  return nodesOf(node).some(({ op, args }) => op === "id" && args === variable) ? "required" : undefined;
+function needOf(node: ASTNode, field: "key" | "value"): DecodeNeeds["key"] {
+  const reads = (variable: string) => nodesOf(node).some(({ op, args }) => op === "id" && args === variable);
+  return reads(field) ? "required" : reads(`${field}Text`) ? "optional" : undefined;
 }
 
 function sizeOf(record: RecordView, decoded: DecodedRecord): number {
@@ -196,6 +199,11 @@ function decode(bytes: Uint8Array | null): string | null {
   return bytes === null ? null : decoder.decode(bytes);
 }
 
+/** A key or value as a reader sees it: JSON if its schema has decoded it, and otherwise its text. */
+function shownText(bytes: Uint8Array | null, field: DecodedField | undefined): string {
+  return field === undefined || field.error !== undefined ? (decode(bytes) ?? "") : field.json();
+}
+
 /** The variables of a CEL filter for one record. Only the parts that the expression reads are decoded. */
 class Variables {
   readonly partition: bigint;
@@ -218,6 +226,14 @@ class Variables {
 
   get text(): string | null {
     return decode(this.#record.value);
+  }
+
+  get keyText(): string {
+    return shownText(this.#record.key, this.#decoded.key);
+  }
+
+  get valueText(): string {
+    return shownText(this.#record.value, this.#decoded.value);
   }
 
   get value(): unknown {

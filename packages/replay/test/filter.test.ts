@@ -20,6 +20,7 @@ function record(value: string | null): RecordView {
 test.each([
   ["value.total > 100", '{"total":100.5}', true],
   ["value.total > 100", '{"total":100}', false],
+  ['keyText == "c42" && valueText == ""', null, true],
   ["value.total == 100 && value.total in [1, 100]", '{"total":100}', true],
   ["value.total * 2 + 1 == 7 && value.total % 2 == 1 && 6 / value.total == 2", '{"total":3}', true],
   ["double(value.n) == 7 && 7 == double(value.n) && double(value.n) != 8 && uint(value.n) == 7", '{"n":"7"}', true],

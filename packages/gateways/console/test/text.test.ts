@@ -119,7 +119,7 @@ test.each([
 ])("%j is taken as CEL", (typed) => expect(celOf(typed)).toBe(typed));
 
 test("quotes make anything plain text", () => {
-  expect(celOf('"Value.total"')).toContain('text.lowerAscii().contains("value.total")');
+  expect(celOf('"Value.total"')).toContain('valueText.lowerAscii().contains("value.total")');
 });
 
 test.each([

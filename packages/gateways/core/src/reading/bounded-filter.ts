@@ -22,9 +22,10 @@ const functions = [
   "has", "size", "contains", "startsWith", "endsWith", "matches", "lowerAscii", "upperAscii", "trim",
   "int", "uint", "double", "string", "bytes", "bool", "type", "dyn", "hasValue", "orValue",
 ];
+const textVariables = ["text", "keyText", "valueText"];
 /** The CEL variables whose values can be as large as the record. */
-const recordVariables = ["key", "value", "text", "headers", "keyBytes", "valueBytes", "headerBytes"];
-const scalarVariables = ["key", "text", "partition", "offset", "timestamp"];
+const recordVariables = ["key", "value", ...textVariables, "headers", "keyBytes", "valueBytes", "headerBytes"];
+const scalarVariables = ["key", ...textVariables, "partition", "offset", "timestamp"];
 const conversions = ["string", "int", "uint", "double", "bytes", "bool"];
 
 export interface BoundedFilter extends RecordFilter {

@@ -1,6 +1,6 @@
 // Tells a CEL filter from plain text, and turns plain text into a filter.
 
-const variable = String.raw`(?:key|value|text|headers|partition|offset|timestamp)\b`;
+const variable = String.raw`(?:key|value|text|keyText|valueText|headers|partition|offset|timestamp)\b`;
 /**
  * Recognizes a typed filter as CEL: it has a variable with a field, an index or an operator, or as an argument or
  * a right operand.
@@ -19,14 +19,12 @@ export function plainTextOf(typed: string): string | undefined {
 }
 
 /**
- * Converts a typed filter to CEL. Plain text matches anywhere in the key or the value, ignoring the case of ASCII
- * letters.
+ * Converts a typed filter to CEL. Plain text matches anywhere in the key or the value, as their schemas decode them,
+ * ignoring the case of ASCII letters.
  */
 export function celOf(typed: string): string {
   const text = plainTextOf(typed);
   if (text === undefined) return typed;
   const literal = JSON.stringify(text.replace(/[A-Z]/g, (letter) => letter.toLowerCase()));
-  // A key with a registered schema need not be a string.
-  const contains = `lowerAscii().contains(${literal})`;
-  return `(type(key) == string && key.${contains}) || (text != null && text.${contains})`;
+  return `keyText.lowerAscii().contains(${literal}) || valueText.lowerAscii().contains(${literal})`;
 }
