@@ -62,6 +62,18 @@ test("a user gets only the keys that its ACLs allow, until it is removed", async
   expect(await stream.next()).toBeUndefined();
 });
 
+test("a tail ends with the denial when its user's ACL is removed", async () => {
+  const login = { username: "bob", password: "bob-password" };
+  const { security } = varve.admin;
+  const acl = { principal: "User:bob", operation: "read", resourceType: "topic", resourceName: "redis" } as const;
+  await security.createUser(login.username, login.password);
+  await security.createAcls([acl]);
+  using stream = await tail({ filter: "*" }, login);
+  await security.deleteAcls({ principal: "User:bob" });
+  expect(await stream.next()).toMatchObject({ event: "problem", data: { status: 403 } });
+  expect(await stream.next()).toBeUndefined();
+});
+
 test.each([
   ["above its sample", { sample: "5" }, 300, 10],
   ["that does not read", {}, 300, 100_000],

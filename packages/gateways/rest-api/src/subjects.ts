@@ -21,7 +21,7 @@ export const tailFields = {
 };
 
 export const tailOptions = {
-  sample: integer("At most this many messages per second, and fewer if they are large. The rest are skipped.", {
+  sample: integer("At most this many messages per second, or fewer if large. Of the rest, the newest follow.", {
     minimum: 1,
   }),
 };

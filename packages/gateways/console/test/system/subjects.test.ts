@@ -33,6 +33,19 @@ test("a filter is tailed through a route, and a protocol that is off says so", a
   await screen.screenshot("subject-details");
 });
 
+test("after a burst, the tail has the newest messages", async () => {
+  const screen = await open("/subjects?protocol=redis&filter=sensors:burst");
+  await screen.sees(/^Live$/);
+  const values = Array.from({ length: 1_000 }, (_, at) => String(at));
+  await cluster.varve.send(
+    "telemetry",
+    values.map((value) => ({ key: "sensors/burst", value })),
+  );
+  await expect
+    .poll(async () => (await screen.rows()).map((row) => row[2]), patience)
+    .toEqual(values.slice(-200).reverse());
+});
+
 test("exchanges are listed as text, and a queue links to its page", async () => {
   const common = { virtualHost: "shop", isDurable: true, isAutoDelete: false, arguments: {}, policy: {} };
   const ends = { source: "<i>orders</i>", destination: "mail", isToExchange: false };

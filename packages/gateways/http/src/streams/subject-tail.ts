@@ -12,7 +12,7 @@ import {
   recordJson,
   subscriptionBytes,
 } from "@varve/gateway";
-import { bytesOfSubject, ClusterError, protocols, subjectOfText } from "@varve/model";
+import { bytesOfSubject, ClusterError, type Failure, protocols, subjectOfText } from "@varve/model";
 import { object, responses, tailFields, tailOptions, text } from "@varve/rest-api";
 import type { Timer } from "@varve/runtime";
 import type { App } from "../context.ts";
@@ -64,7 +64,7 @@ export function subjectTailRoute(app: App, context: StreamsContext): void {
     if (context.options.protocols?.addresses[protocol] === undefined) throw notEnabled(protocols[protocol]);
 
     const { principal, holder, permissions, fetchQuota, signal } = caller;
-    const tail = new SubjectTail(context, sample);
+    const tail = new SubjectTail(context, sample, (): Failure | undefined => reader.check(filter));
     const quotas = { fetchQuota, produceQuota: fetchQuota };
     const session = { principal, permissions, quotasOf: () => quotas };
     const reader = gateway.bus.open({ protocol, session, clientId: "" }, tail);
@@ -101,6 +101,7 @@ class SubjectTail implements BusSubscriber<undefined>, OutletTransport {
   readonly #outlet: Outlet;
   readonly #messagesMax: number;
   readonly #bytesMax: number;
+  readonly #check: () => Failure | undefined;
   #open: { readonly response: ServerResponse; readonly unsubscribe: () => void } | undefined;
   #timer: Timer | undefined;
   /** The number of messages sent in the current sampling period. */
@@ -109,8 +110,12 @@ class SubjectTail implements BusSubscriber<undefined>, OutletTransport {
   /** The number of messages skipped since that was last reported to the client. */
   #skipped = 0;
   #idlePeriods = 0;
+  /** The newest messages that exceed the current period's sample. The next period starts with them. */
+  readonly #held: BusMessage[] = [];
 
-  constructor(context: StreamsContext, sample: number | undefined) {
+  /** @param check returns a denial once the caller may read nothing that the filter matches. */
+  constructor(context: StreamsContext, sample: number | undefined, check: () => Failure | undefined) {
+    this.#check = check;
     this.#context = context;
     this.#outlet = new Outlet(context.outlets, this);
     this.#messagesMax = sample ?? Number.POSITIVE_INFINITY;
@@ -126,14 +131,11 @@ class SubjectTail implements BusSubscriber<undefined>, OutletTransport {
   }
 
   deliver(message: BusMessage): boolean {
-    if (this.#isBehind || this.#sentMessages >= this.#messagesMax || this.#sentBytes >= this.#bytesMax) {
-      this.#skipped += 1;
-      return true;
-    }
-    const event = message.encoded(encodeEvent);
-    this.#sentMessages += 1;
-    this.#sentBytes += event.length;
-    this.#outlet.write(event);
+    const isSampled = this.#sentMessages >= this.#messagesMax || this.#sentBytes >= this.#bytesMax;
+    if (!isSampled && !this.#isBehind && this.#held.length === 0) this.#send(message.encoded(encodeEvent));
+    else if (this.#messagesMax === Number.POSITIVE_INFINITY) this.#skipped += 1;
+    else if (this.#held.push(message) >= 2 * this.#messagesMax)
+      this.#skipped += this.#held.splice(0, this.#messagesMax).length;
     return true;
   }
 
@@ -170,6 +172,24 @@ class SubjectTail implements BusSubscriber<undefined>, OutletTransport {
     return true;
   }
 
+  #send(event: string): void {
+    this.#sentMessages += 1;
+    this.#sentBytes += event.length;
+    this.#outlet.write(event);
+  }
+
+  /** Sends the newest held messages that the client has space for, and skips the rest. */
+  #sendHeld(): void {
+    const events: string[] = [];
+    let bytes = this.#outlet.unsentBytes;
+    while (this.#held.length > 0 && events.length < this.#messagesMax && bytes < tailUnsentBytesMax) {
+      events.push(this.#held.pop()!.encoded(encodeEvent));
+      bytes += events.at(-1)!.length;
+    }
+    this.#skipped += this.#held.splice(0).length;
+    for (const event of events.reverse()) this.#send(event);
+  }
+
   #startPeriod(): void {
     this.#sentMessages = 0;
     this.#sentBytes = 0;
@@ -177,8 +197,11 @@ class SubjectTail implements BusSubscriber<undefined>, OutletTransport {
   }
 
   #endPeriod(): void {
+    const denial = this.#check();
+    if (denial !== undefined) return this.shutDown(new ClusterError(denial.code, denial.message));
     this.#idlePeriods = this.#sentMessages > 0 ? 0 : this.#idlePeriods + 1;
     this.#startPeriod();
+    this.#sendHeld();
     if (this.#isBehind) return;
     const count = this.#skipped;
     this.#skipped = 0;
