@@ -2,7 +2,7 @@
 
 import type { Field, LogRecord } from "@varve/rest-api";
 import { bytesOf, isBinary, textOf } from "../text/fields.ts";
-import { optionalNumber, pairsOf } from "../text/form-values.ts";
+import { headersOf, optionalNumber } from "../text/form-values.ts";
 import { parseDuration } from "../text/format.ts";
 
 export const valueForms = ["Text", "Base64", "Tombstone"] as const;
@@ -59,27 +59,43 @@ function lineOf([name, value]: LogRecord["headers"][number]): string {
   return `${name}=${textOf(value ?? "")}`.replace(/[\r\n]/g, " ");
 }
 
+/** Gives edited text the line ends of its original, since a text area turns each into a line feed. */
+function withLineEnds(edited: string, original: Field | undefined): string {
+  if (typeof original !== "string" || edited === original) return edited;
+  const lines = [...original.matchAll(/([^\r\n]*)(\r\n?|\n|$)/g)].filter(([, , end]) => end !== "");
+  const ends = Map.groupBy(lines, ([, text]) => text);
+  return edited.replace(/([^\n]*)(\n|$)/g, (line, text, end) =>
+    end === "" ? line : text + ((ends.get(text)?.shift() ?? lines[0])?.[2] ?? end),
+  );
+}
+
+/** The partition of the original, which a copy keeps unless its topic, key or job id places it elsewhere. */
+export function keptPartition(draft: Draft, topic: string, original: LogRecord | undefined): number | undefined {
+  const isSame = original?.topic === topic && draft.key === draftOf(original).key && draft.jobId.trim() === "";
+  return isSame ? original.partition : undefined;
+}
+
 /**
  * Converts the produce form to the JSON that `POST /records` and `varve produce -i json` accept.
  * @throws if a field is malformed.
  */
-export function envelopeOf(draft: Draft, original: LogRecord | undefined) {
+export function envelopeOf(draft: Draft, topic: string, original: LogRecord | undefined) {
   const field = (text: string, form: string) => (form === "Base64" ? { b64: text.replace(/\s/g, "") } : text);
   // A line cannot hold every header, so one that was not edited keeps its bytes.
   const unedited = copiedHeaders(original);
   const headers = draft.headers.split("\n").flatMap((line): (readonly [string, Field])[] => {
     const at = unedited.findIndex((header) => lineOf(header) === line);
-    return at < 0 ? pairsOf(line) : unedited.splice(at, 1);
+    return at < 0 ? headersOf(line) : unedited.splice(at, 1);
   });
   const durationOf = (name: string, text: string) => (text.trim() === "" ? undefined : parseDuration(name, text));
   return {
     key: draft.key === "" && original?.key !== "" ? undefined : field(draft.key, draft.keyForm),
-    value: draft.valueForm === "Tombstone" ? null : field(draft.value, draft.valueForm),
+    value: draft.valueForm === "Tombstone" ? null : field(withLineEnds(draft.value, original?.value), draft.valueForm),
     headers: headers.length === 0 ? undefined : headers,
-    partition: optionalNumber(draft.partition),
+    partition: optionalNumber(draft.partition) ?? keptPartition(draft, topic, original),
     delayMs: durationOf("the delay", draft.delay),
     expiresInMs: durationOf("the expiry", draft.expiry),
-    jobId: draft.jobId || undefined,
+    jobId: draft.jobId.trim() || undefined,
     priority: optionalNumber(draft.priority),
     keepResult: draft.keepResult !== "" || undefined,
   };

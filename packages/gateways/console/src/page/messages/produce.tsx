@@ -9,7 +9,7 @@ import { Segmented, TextField, useFields } from "../ui/controls.tsx";
 import { DialogButton, FormDialog } from "../ui/dialog.tsx";
 import { Notice } from "../ui/states.tsx";
 import { showToast } from "../ui/toast.tsx";
-import { draftOf, envelopeOf, valueForms } from "./draft.ts";
+import { draftOf, envelopeOf, keptPartition, valueForms } from "./draft.ts";
 
 interface ProduceProps {
   readonly topic: string;
@@ -17,7 +17,6 @@ interface ProduceProps {
   readonly original?: LogRecord | undefined;
   /** Whether the form shows the job options from the start. */
   readonly isJob?: boolean | undefined;
-  onSent?(): void;
 }
 
 export function ProduceButton({ label, class: kind = "", ...props }: ProduceProps & { label: string; class?: string }) {
@@ -30,9 +29,10 @@ export function ProduceButton({ label, class: kind = "", ...props }: ProduceProp
   );
 }
 
-function Produce({ topic, original, isJob, onSent, onClose }: ProduceProps & { onClose(): void }) {
+function Produce({ topic, original, isJob, onClose }: ProduceProps & { onClose(): void }) {
   const [draft, bind] = useFields({ ...draftOf(original), jobName: "" });
-  const envelope = () => envelopeOf({ ...draft, headers: withJobName(draft.headers, draft.jobName) }, original);
+  const envelope = () => envelopeOf({ ...draft, headers: withJobName(draft.headers, draft.jobName) }, topic, original);
+  const kept = keptPartition(draft, topic, original);
   const send = async () => {
     const { records } = await request<{ records: [{ partition: number; offset: number; jobId?: string }] }>(
       "POST",
@@ -41,7 +41,6 @@ function Produce({ topic, original, isJob, onSent, onClose }: ProduceProps & { o
     );
     const [{ partition, offset, jobId }] = records;
     showToast(`Stored in partition ${partition} at offset ${offset}`, jobId && `job id ${jobId}`);
-    onSent?.();
   };
   const command = () => ({
     path: "produce",
@@ -59,7 +58,12 @@ function Produce({ topic, original, isJob, onSent, onClose }: ProduceProps & { o
     >
       <div class="fields">
         <TextField label={draft.keyForm === "Base64" ? "Key (base64)" : "Key"} placeholder="None" {...bind("key")} />
-        <TextField label="Partition" type="number" placeholder="By key" {...bind("partition")} />
+        <TextField
+          label="Partition"
+          type="number"
+          placeholder={kept === undefined ? "By key" : `${kept}, as before`}
+          {...bind("partition")}
+        />
       </div>
       {original === undefined && <JobNameField topic={topic} {...bind("jobName")} />}
       <div class="stack tight">
