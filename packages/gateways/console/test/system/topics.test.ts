@@ -1,16 +1,27 @@
 // The console's shell, topics and messages, in a browser against three nodes.
 
 import { readFileSync } from "node:fs";
-import { expect, test } from "vitest";
-import { patience, startBrowser } from "../../../../../test/support/clients/browser.ts";
+import { createEncoder } from "@varve/client/tooling";
+import { expect, onTestFinished, test } from "vitest";
+import { patience, type Screen, startBrowser } from "../../../../../test/support/clients/browser.ts";
 import { orders, startNodes } from "./cluster.ts";
 
-const { varve, url } = await startNodes();
+const { varve, supervisor, url } = await startNodes();
 const open = await startBrowser(url);
 
 async function topicWith(name: string, records: Parameters<typeof varve.send>[1], partitions = 1): Promise<void> {
   await varve.admin.createTopic({ name, partitions });
   await varve.send(name, records);
+}
+
+/** Writes to a topic until the test ends. */
+function keepWriting(topic: string): void {
+  const timer = setInterval(() => void varve.send(topic, { value: "later" }).catch(() => {}), 100);
+  onTestFinished(() => clearInterval(timer));
+}
+
+async function download(screen: Screen, button = "Download") {
+  return (await Promise.all([screen.page.waitForEvent("download"), screen.click(button)]))[0];
 }
 
 test("an empty cluster is explored with the keyboard, and the theme is remembered", async () => {
@@ -115,24 +126,132 @@ test("the tail follows new records, pauses, and leads to older ones", async () =
   await varve.send("tailed", orders(1, 4));
   await screen.click("Resume");
   await expect.poll(offsets, patience).toEqual([4, 3, 2, 1, 0]);
+});
 
-  const burst = orders(900, 5).map((record, at) => ({ ...record, timestamp: Date.now() + 100 * at }));
-  await varve.send("tailed", burst);
-  await expect.poll(async () => (await offsets())[0], patience).toBe(904);
-  await screen.sees(/skipped \d+ to keep up/);
-  // The tail drops its oldest records, and "Older" continues from the oldest that is left.
-  for (let at = 905; (await offsets()).includes(0); at += 100) {
+test.each([
+  ["a burst with equal timestamps", 1_200],
+  ["a trickle of old and stray timestamps", 150],
+])("after %s, Older leads from the tail to every other record once", async (_, batchSize) => {
+  const name = `paged-${batchSize}`;
+  await varve.admin.createTopic({ name, partitions: 4, config: { "retention.ms": -1 } });
+  const screen = await open(`/topics/${name}`);
+  const rows = async () => (await screen.rows()).filter((row) => row[4] !== "later").map((row) => Number(row[4]));
+  await screen.sees(/^Live$/);
+  const values = Array.from({ length: batchSize === 150 ? 450 : batchSize }, (_, at) => at);
+  const nowMs = Date.now();
+  const timestampOf = (at: number) => (batchSize === 150 ? nowMs - ((at * 7_919) % 1_000) * 60_000 : nowMs);
+  for (let start = 0; start < values.length; start += batchSize) {
+    const batch = values.slice(start, start + batchSize);
     await varve.send(
-      "tailed",
-      orders(100, at).map((record) => ({ ...record, timestamp: burst.at(-1)!.timestamp + at })),
+      name,
+      batch.map((at) => ({ value: String(at), partition: at % 4, timestamp: timestampOf(at) })),
     );
-    await expect.poll(async () => (await offsets())[0], patience).toBe(at + 99);
+    await expect.poll(rows, patience).toEqual(expect.arrayContaining(batch.slice(-4)));
   }
-  const shown = await offsets();
-  expect(shown).toHaveLength(200);
-  await screen.click("Older");
-  await screen.sees("Live tail");
-  expect(await offsets()).toContain(shown.at(-1)! - 1);
+  await screen.click("Pause");
+  keepWriting(name);
+  const seen = await rows();
+  const older = screen.page.getByRole("button", { name: "Older" });
+  while (await older.isEnabled()) {
+    const table = (await screen.page.locator("tbody").elementHandle())!;
+    await older.click();
+    await table.waitForElementState("hidden");
+    await screen.sees("newest first");
+    seen.push(...(await rows()));
+  }
+  expect(seen.sort((one, other) => one - other)).toEqual(values);
+});
+
+test("a search finds what the table shows of registered records", async () => {
+  const status = { name: "status", type: { type: "enum", name: "Status", symbols: ["OPEN", "SHIPPED"] } };
+  const text = JSON.stringify({ type: "record", name: "Order", fields: [{ name: "id", type: "long" }, status] });
+  await varve.admin.schemas.register("typed-value", { text });
+  const encoder = await createEncoder(await varve.admin.schemas.get({ subject: "typed-value" }));
+  const values = [
+    { id: 4711, status: "OPEN" },
+    { id: 8, status: "SHIPPED" },
+  ];
+  await topicWith(
+    "typed",
+    values.map((value) => ({ value: encoder.encode(value) })),
+  );
+  keepWriting("typed");
+  const screen = await open("/topics/typed");
+  for (const [at, sought] of ["4711", "shipped"].entries()) {
+    await screen.fill({ "Search or filter": sought });
+    await screen.click("Apply");
+    await expect
+      .poll(async () => (await screen.rows()).map((row) => row[4]), patience)
+      .toEqual([JSON.stringify(values[at])]);
+  }
+});
+
+test("a search goes on by itself until it has a match, and Apply repeats it", async () => {
+  await topicWith("haystack", [{ value: "needle" }]);
+  await varve.send("haystack", Array(200).fill({ value: "x".repeat(200_000) }), { compression: "lz4" });
+  keepWriting("haystack");
+  const screen = await open("/topics/haystack?filter=needle");
+  await screen.sees("1 record with “needle”");
+  await screen.fill({ "Jump to": "1" });
+  await screen.click("Apply");
+  await screen.sees(/^No match in 2\d\d records$/);
+  await screen.sees("Try another position");
+  await varve.send("haystack", { value: "another needle" });
+  await screen.click("Apply");
+  await screen.sees("another needle");
+});
+
+test("a position is taken as the console prints it, a time of day is rejected, and a deleted record is named", async () => {
+  const startMs = Date.now() - 60_000;
+  await topicWith(
+    "places",
+    orders(40).map((record, at) => ({ ...record, partition: 3, timestamp: startMs + at })),
+    4,
+  );
+  keepWriting("places");
+  const screen = await open("/topics/places?from=start", /400/);
+  const jumpTo = async (typed: string) => {
+    await screen.fill({ "Jump to": typed });
+    await screen.click("Apply");
+  };
+  const first = () => expect.poll(async () => (await screen.rows())[0]?.slice(1, 3), patience);
+  await jumpTo("3:30");
+  await screen.sees("a time needs its date");
+  await screen.screenshotWidths("time-of-day");
+  await jumpTo(" 3:@30 ");
+  await first().toEqual(["3", "30"]);
+  await jumpTo(` ${new Date(startMs + 7 + 19_800_000).toISOString().replace("T", " ").replace("Z", " UTC+05:30")} `);
+  await first().toEqual(["3", "7"]);
+
+  await screen.click("Open record 3:7");
+  const link = await screen.copy("Copy link");
+  await varve.admin.deleteRecords("places", [{ partition: 3 }]);
+  await screen.page.goto(link);
+  await screen.sees("Record 3:7 is not in this topic");
+  await screen.screenshotWidths("deleted-record");
+});
+
+test("an export says why it would be empty or incomplete", async () => {
+  await topicWith("exported", orders(150));
+  keepWriting("exported");
+  const screen = await open("/topics/exported", /400/);
+  const dialog = screen.page.getByRole("dialog");
+  await screen.click("Export");
+  for (const [From, Until, message] of [
+    ["end", "", "the range has no records"],
+    ["3:30", "", "a time needs its date"],
+    ["90", "10", "the range has no records"],
+  ] as const) {
+    await screen.fill({ From, Until });
+    await screen.click("Download");
+    await screen.sees(message, dialog);
+  }
+  await screen.fill({ From: " 10 ", Until: " 90 ", "Search or filter": "value.id == 12 || value.totl > 5" });
+  await screen.click("Download");
+  await screen.sees("79 missing a field", dialog);
+  await screen.screenshotWidths("export-warning");
+  const file = await download(screen, "Download anyway");
+  expect(JSON.parse(readFileSync(await file.path(), "utf8"))).toMatchObject({ offset: 12 });
 });
 
 test("records are found by offset, time and filter, and exported", async () => {
@@ -172,8 +291,8 @@ test("records are found by offset, time and filter, and exported", async () => {
 
   await screen.click("Export");
   await screen.screenshot("export");
-  const [download] = await Promise.all([screen.page.waitForEvent("download"), screen.click("Download")]);
-  expect(offsetsIn(readFileSync(await download.path(), "utf8"))).toEqual([201, 206]);
+  const file = await download(screen);
+  expect(offsetsIn(readFileSync(await file.path(), "utf8"))).toEqual([201, 206]);
 });
 
 test("a record that contains HTML stays text in every format, and the page cannot be given markup", async () => {
@@ -216,7 +335,11 @@ test("a record is resent as a tombstone, and a topic gains partitions and loses 
   await screen.click("Send");
   await screen.page.getByRole("dialog").waitFor({ state: "detached" });
   await screen.click("Resume");
-  await expect.poll(async () => (await screen.rows())[0]!.slice(2), patience).toEqual(["3", "00 00 00 1d", "null"]);
+  await expect
+    .poll(async () => (await screen.rows())[0]!.slice(2), patience)
+    .toEqual(["3", "00 00 00 1d", "tombstone"]);
+  await screen.click("Open record 0:3");
+  await screen.screenshotWidths("tombstone");
 
   await screen.click("Partitions");
   await screen.click("Add partitions");
@@ -235,6 +358,19 @@ test("a record is resent as a tombstone, and a topic gains partitions and loses 
       ["4", "5"],
       ["0", "0"],
     ]);
+});
+
+test("an edited copy keeps its partition and its line ends", async () => {
+  await topicWith("mail", [{ value: "To: a\r\n\r\nHello\r\n", partition: 2 }], 8);
+  const screen = await open("/topics/mail");
+  await screen.click("Open record 2:0");
+  await screen.click("Resend");
+  await screen.fill({ Value: "To: b\n\nHello\n", Headers: "pad= x " });
+  await screen.screenshotWidths("resend");
+  await screen.click("Send");
+  await screen.sees("Stored in partition 2 at offset 1");
+  const { records } = await (await fetch(`${url}/v1/topics/mail/records?from=1`)).json();
+  expect(records).toMatchObject([{ value: "To: b\r\n\r\nHello\r\n", headers: [["pad", " x "]] }]);
 });
 
 test("the produce dialog and its command store the same record", async () => {
@@ -256,3 +392,37 @@ test("the produce dialog and its command store the same record", async () => {
     ["2", value],
   ]);
 });
+
+test("an export is whole after a leader's failover, and fails visibly if the console's node dies", async () => {
+  const count = 600;
+  await varve.admin.createTopic({ name: "archive", partitions: 3 });
+  const records = Array.from({ length: count }, (_, at) => ({
+    key: String(at),
+    value: "x".repeat(100_000),
+    partition: at % 3,
+  }));
+  await varve.send("archive", records, { compression: "lz4" });
+  keepWriting("archive");
+  const screen = await open("/topics/archive?filter=offset%20%3C%200", /net::ERR_|50[34]/);
+  const exportDuringKill = async (nodeId: 1 | 2) => {
+    await screen.click("Export");
+    await screen.fill({ "Search or filter": "" });
+    const file = await download(screen);
+    let isDone = false;
+    const failure = file.failure().finally(() => (isDone = true));
+    await supervisor.kill(nodeId);
+    expect(isDone).toBe(false);
+    return { file, failure: await failure };
+  };
+  expect((await varve.admin.describeTopic("archive")).partitions.map(({ leader }) => leader)).toContain(2);
+  const { file, failure } = await exportDuringKill(2);
+  expect(failure).toBeNull();
+  const keys = readFileSync(await file.path(), "utf8")
+    .trim()
+    .split("\n")
+    .flatMap((line) => JSON.parse(line).key ?? []);
+  expect(keys.toSorted()).toEqual(records.map(({ key }) => key).toSorted());
+
+  expect((await exportDuringKill(1)).failure).not.toBeNull();
+  await screen.sees("Node 1 is not responding");
+}, 120_000);

@@ -1,12 +1,15 @@
 // The dialog that downloads a range of records.
 
+import type { RecordPage } from "@varve/rest-api";
 import { useState } from "preact/hooks";
 import { apiUrl, request } from "../api/request.ts";
 import { url, withQuery } from "../api/url.ts";
 import { cliPosition } from "../text/cli.ts";
 import { celOf } from "../text/filter.ts";
+import { plural, sentence } from "../text/format.ts";
 import { Segmented, TextField, useFields } from "../ui/controls.tsx";
 import { FormDialog } from "../ui/dialog.tsx";
+import { Notice } from "../ui/states.tsx";
 import { withZone } from "../ui/time.tsx";
 import { positionHint, type Search, searchExample } from "./search-form.tsx";
 
@@ -17,12 +20,25 @@ export function Export({ topic, search, onClose }: { topic: string; search: Sear
   const [typed, bind] = useFields({ from: search.from === "end" ? "" : search.from, until: "", filter: search.filter });
   const range = { from: withZone(typed.from), until: withZone(typed.until), filter: celOf(typed.filter.trim()) };
   const [format, setFormat] = useState<keyof typeof extensions>("JSON lines");
+  const pathOf = (more: object) => withQuery(url`/topics/${topic}/records`, { ...range, partition, ...more });
+  const [checked, setChecked] = useState<{ path: string; warning: string }>();
+  const warning = checked?.path === pathOf({}) ? checked.warning : undefined;
   const download = async () => {
-    const pathOf = (more: object) => withQuery(url`/topics/${topic}/records`, { ...range, partition, ...more });
-    // A browser does not say why a download failed, so one record is read first.
-    await request("GET", pathOf({ limit: 1 }));
+    // A browser does not say why a download failed, and a file has no place for a warning, so a page is read first.
+    // To the API, a read from the end is one of the newest records.
+    const isFromEnd = /^(end|latest)$/.test(range.from);
+    const page = isFromEnd ? undefined : await request<RecordPage>("GET", pathOf({}));
+    if (page === undefined || (page.scanned === 0 && !page.more))
+      throw new Error("the range has no records; From must come before Until, and before the end");
+    const noMatch = `no match in ${page.more ? "the first " : ""}${plural(page.scanned, "record")}`;
+    const found = page.warning ?? (page.records.length === 0 ? noMatch : undefined);
+    if (found !== undefined && warning === undefined) {
+      setChecked({ path: pathOf({}), warning: found });
+      return "stay";
+    }
     const href = apiUrl(pathOf({ format: extensions[format], decode: format === "CSV" || undefined }));
     Object.assign(document.createElement("a"), { href, download: `${topic}.${extensions[format]}` }).click();
+    return "close";
   };
   const flags = {
     from: cliPosition(range.from),
@@ -34,7 +50,7 @@ export function Export({ topic, search, onClose }: { topic: string; search: Sear
   return (
     <FormDialog
       title={`Export ${partition && `partition ${partition} of `}${topic}`}
-      submitLabel="Download"
+      submitLabel={warning === undefined ? "Download" : "Download anyway"}
       command={() => ({ path: "consume", args: [topic], flags })}
       onSubmit={download}
       onClose={onClose}
@@ -45,6 +61,7 @@ export function Export({ topic, search, onClose }: { topic: string; search: Sear
       </div>
       <TextField label="Search or filter" placeholder={searchExample} {...bind("filter")} />
       <Segmented label="File format" options={["JSON lines", "CSV"]} value={format} onChange={setFormat} />
+      {warning !== undefined && <Notice tone="warn">{sentence(warning)}</Notice>}
     </FormDialog>
   );
 }

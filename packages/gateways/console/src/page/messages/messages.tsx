@@ -1,10 +1,11 @@
 // A topic's records: the live tail, or a page from a time or offset.
 
-import type { RecordPage, Topic } from "@varve/rest-api";
+import type { LogRecord, RecordPage, Topic } from "@varve/rest-api";
 import { useMemo, useState } from "preact/hooks";
 import { type Query, url, withQuery } from "../api/url.ts";
 import { useResource } from "../api/use-resource.ts";
 import { setQuery, useRoute } from "../shell/router.ts";
+import { useStore } from "../store.ts";
 import { cliPosition } from "../text/cli.ts";
 import { celOf, plainTextOf } from "../text/filter.ts";
 import { count, plural, sentence } from "../text/format.ts";
@@ -13,37 +14,33 @@ import { DialogButton } from "../ui/dialog.tsx";
 import { Card } from "../ui/page.tsx";
 import { Empty, Failed, Loading, Notice, ProblemNotice } from "../ui/states.tsx";
 import { Pager } from "../ui/table.tsx";
-import { Time } from "../ui/time.tsx";
+import { Time, withZone } from "../ui/time.tsx";
 import { Export } from "./export.tsx";
 import { ProduceButton } from "./produce.tsx";
 import { recordColumns } from "./record-columns.tsx";
 import { RecordDetails } from "./record-details.tsx";
-import { RecordTable } from "./record-table.tsx";
-import { type Search, SearchForm } from "./search-form.tsx";
-import { type Tail, useTail } from "./use-tail.ts";
+import { placeOf, RecordTable } from "./record-table.tsx";
+import { firstPage, type Search, SearchForm } from "./search-form.tsx";
+import { useSearch } from "./use-search.ts";
+import { isVisible, type Tail, useTail } from "./use-tail.ts";
 
 const limit = 100;
 
 export function Messages({ topic }: { topic: Topic }) {
-  const { from = "", partition = "", filter = "", until, newer, older, record } = useRoute().query;
-  const search = { from, partition, filter };
-  const path = withQuery(url`/topics/${topic.name}/records`, {
-    ...search,
-    filter: celOf(filter),
-    from: from || "end",
-    until,
-    cursor: newer ?? older,
-    decode: true,
-    limit,
-  });
-  const start = from === "" || from === "end" ? "newest" : "position";
-  const view = newer || older || until ? (newer ? "newer" : "older") : start;
+  const { from = "", partition = "", filter = "", newer, older, before, record } = useRoute().query;
+  const search = { from: withZone(from), partition, filter };
+  const query = { ...search, filter: celOf(filter), from: search.from || "end", decode: true, limit };
+  const pathOf = (more: Query) => withQuery(url`/topics/${topic.name}/records`, { ...query, ...more });
+  const path = pathOf({ cursor: newer ?? older, before });
+  const start = /^(end|latest|)$/.test(search.from) ? "newest" : "position";
+  const view = newer ? "newer" : older ? "older" : start;
   return (
     <>
       <SearchForm search={search} partitionCount={topic.partitions.length} />
       <Records
         key={`${path} ${record}`}
         path={path}
+        pathOf={(cursor) => pathOf({ cursor })}
         topic={topic.name}
         canResend={topic.pipeline === undefined}
         search={search}
@@ -65,28 +62,32 @@ interface RecordsProps {
   readonly isNewestFirst: boolean;
   /** The record that the link opens, as `partition:offset`. */
   readonly opened: string | undefined;
+  pathOf(cursor: string): string;
 }
 
-function Records({ path, topic, canResend, search, view, isNewestFirst, opened }: RecordsProps) {
+function Records({ path, pathOf, topic, canResend, search, view, isNewestFirst, opened }: RecordsProps) {
   const { from, partition, filter } = search;
-  const { data: page, problem, reload } = useResource<RecordPage>(path);
+  const { data: first, problem, reload } = useResource<RecordPage>(path);
   const [isPaused, setPaused] = useState(false);
   const isLive = view === "newest" && !isPaused;
-  const tail = useTail({ topic, partition, filter: celOf(filter) }, page, isLive, reload);
-  const records = useMemo(
-    () => (isNewestFirst ? tail.records.toReversed() : tail.records),
-    [tail.records, isNewestFirst],
-  );
+  const isForward = view === "position" || view === "newer";
+  const tail = useTail({ topic, partition, filter: celOf(filter) }, first, isLive, reload);
+  const isWanted = useStore(isVisible) && !isPaused && !tail.isTrimmed;
+  const { page, ...further } = useSearch(first, isForward ? "cursor" : "previous", pathOf, isWanted);
+  const records = useMemo(() => {
+    const shown = page === first || tail.isTrimmed ? tail.records : [...page!.records, ...tail.records];
+    return isNewestFirst ? shown.toReversed() : shown;
+  }, [page, tail.records, isNewestFirst]);
   if (page === undefined) return <Card>{problem ? <Failed problem={problem} onRetry={reload} /> : <Loading />}</Card>;
 
   const sought = plainTextOf(filter);
-  const isForward = view === "position" || view === "newer";
-  const move = (query: Query) => () =>
-    setQuery({ newer: undefined, older: undefined, until: undefined, record: undefined, ...query });
-  // The page's cursor is useless once the tail has dropped the page's records.
-  const olderQuery = tail.isTrimmed ? { until: tail.records[0]!.timestamp + 1 } : { older: page.previous };
+  const move = (query: Query) => () => setQuery({ ...firstPage, ...query });
+  // Once the tail has dropped records, older ones begin where those on the screen do.
+  const olderQuery = tail.isTrimmed ? { older: tail.cursor, before: startsOf(tail.records) } : { older: page.previous };
+  const isMissing = opened !== undefined && !records.some((record) => placeOf(record) === opened);
   const Older = (isForward || page.more || tail.isTrimmed) && move(olderQuery);
   const Newer = view !== "newest" && (!isForward || page.more) && move({ newer: page.cursor });
+  const moves = isNewestFirst ? { Newer, Older } : { Older, Newer };
   const flags = {
     from: cliPosition(from) || "end",
     follow: isNewestFirst,
@@ -115,7 +116,8 @@ function Records({ path, topic, canResend, search, view, isNewestFirst, opened }
           {(close) => <Export topic={topic} search={search} onClose={close} />}
         </DialogButton>
       </div>
-      <ProblemNotice problem={tail.problem} />
+      <ProblemNotice problem={tail.problem ?? further.problem} />
+      {isMissing && <Notice tone="warn">Record {opened} is not in this topic. It may have been deleted.</Notice>}
       {page.warning && <Notice tone="warn">{sentence(page.warning)}</Notice>}
       <RecordTable
         rows={records}
@@ -141,12 +143,18 @@ function Records({ path, topic, canResend, search, view, isNewestFirst, opened }
         empty={<NoRecords page={page} filter={filter} isLive={isLive} />}
       >
         <Pager
-          summary={`${plural(records.length, "record")}${sought === undefined ? "" : ` with “${sought}”`}, ${isNewestFirst ? "newest" : "oldest"} first`}
-          moves={isNewestFirst ? { Newer, Older } : { Older, Newer }}
+          summary={`${further.isSearching ? "Searching… " : ""}${plural(records.length, "record")}${sought === undefined ? "" : ` with “${sought}”`}, ${isNewestFirst ? "newest" : "oldest"} first`}
+          moves={further.isSearching ? { Stop: () => setPaused(true) } : moves}
         />
       </RecordTable>
     </>
   );
+}
+
+/** Lists the first offset of each partition among the records, as the API's `before` takes them. */
+function startsOf(records: readonly LogRecord[]): string {
+  const firsts = new Map(records.toReversed().map((record) => [record.partition, placeOf(record)]));
+  return [...firsts.values()].join(",") || "end";
 }
 
 export function TailStatus({
@@ -171,9 +179,5 @@ export function TailStatus({
 function NoRecords({ page: { more, scanned }, filter, isLive }: { page: RecordPage; filter: string; isLive: boolean }) {
   const hint = isLive ? "New records appear here as they are committed." : "Try another position.";
   if (filter === "") return <Empty title="No records">{hint}</Empty>;
-  return (
-    <Empty title={`No match in ${plural(scanned, "record")}`}>
-      {more ? "The search continues on the next page." : hint}
-    </Empty>
-  );
+  return <Empty title={`No match in ${plural(scanned, "record")}${more ? " so far" : ""}`}>{!more && hint}</Empty>;
 }

@@ -13,7 +13,7 @@ export const recordColumns: readonly RecordColumn<LogRecord>[] = [
     cell: (record, opener) => opener(record.offset, `Open record ${placeOf(record)}`),
   },
   { name: "key", title: "Key", cell: ({ key, decoded }) => <Preview field={decoded?.key ?? key} /> },
-  { name: "value", title: "Value", cell: ({ value, decoded }) => <Preview field={decoded?.value ?? value} /> },
+  { name: "value", title: "Value", cell: ({ value, decoded }) => <Preview field={decoded?.value ?? value} isValue /> },
 ];
 
 /** Shows a record's timestamp. The date is hidden where space is short. */

@@ -9,6 +9,7 @@ import { bytes } from "../text/format.ts";
 import { indentJson } from "../text/json-tokens.ts";
 import { Segmented } from "../ui/controls.tsx";
 import { CopyButton } from "../ui/copy-cli.tsx";
+import { Preview } from "./record-table.tsx";
 
 const formats = ["JSON", "Text", "Hex"] as const;
 type Format = (typeof formats)[number];
@@ -102,7 +103,7 @@ export function FieldView({ title, field, format = "JSON", schema = [] }: FieldP
   const decoded = format === "JSON" ? json : undefined;
   const size = useMemo(() => (field === null ? 0 : bytesOf(field).length), [field]);
   const content = useMemo(
-    () => (field === null ? <span class="muted">null</span> : render(decoded ?? field, format)),
+    () => (field === null ? <Preview field={null} isValue={title === "Value"} /> : render(decoded ?? field, format)),
     [field, decoded, format],
   );
   return (

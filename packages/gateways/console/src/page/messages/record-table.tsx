@@ -120,7 +120,8 @@ function Cells<Row>(props: { row: Row; columns: readonly RecordColumn<Row>[]; is
   }, [row, columns, isTabStop]);
 }
 
-export function Preview({ field }: { field: Field }) {
-  if (field === null) return <span class="muted">null</span>;
+/** Shows a field in one line. Null is a badge, so that no text looks like it. */
+export function Preview({ field, isValue }: { field: Field; isValue?: boolean }) {
+  if (field === null) return <span class="badge">{isValue ? "tombstone" : "none"}</span>;
   return isBinary(field) ? <span class="muted">{preview(field)}</span> : preview(field);
 }

@@ -1,12 +1,16 @@
 // The position, partition and filter of a topic's messages.
 
 import { useLayoutEffect, useMemo } from "preact/hooks";
+import { changes } from "../api/request.ts";
 import { setQuery } from "../shell/router.ts";
 import { Form, SelectField, TextField, useFields } from "../ui/controls.tsx";
 import { isUtc, withZone } from "../ui/time.tsx";
 
 /** The fields of the record search form. Empty ones mean the newest records, all partitions, and no filter. */
 export type Search = Readonly<Record<"from" | "partition" | "filter", string>>;
+
+/** Clears the parameters that lead from a search to one of its pages or records. */
+export const firstPage = { newer: undefined, older: undefined, before: undefined, record: undefined };
 
 export const positionHint = (): string =>
   `start, end, an offset, offsets such as 0:17,2:40, -2h or a ${isUtc.value ? "UTC" : "local"} time.`;
@@ -22,8 +26,9 @@ export function SearchForm({ search, partitionCount }: { search: Search; partiti
     [partitionCount],
   );
   const apply = (partition: string) => {
-    const paging = { newer: undefined, older: undefined, until: undefined, record: undefined };
-    setQuery({ ...paging, from: withZone(typed.from.trim()), filter: typed.filter.trim(), partition });
+    setQuery({ ...firstPage, from: withZone(typed.from), filter: typed.filter.trim(), partition });
+    // An unchanged search runs again too.
+    changes.set(changes.value + 1);
   };
   return (
     <Form class="search-form" onSubmit={() => apply(search.partition)}>

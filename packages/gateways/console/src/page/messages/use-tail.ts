@@ -9,13 +9,13 @@ import { pollMs } from "../api/use-resource.ts";
 import { Store, useStore } from "../store.ts";
 
 export interface Tail {
-  /** The records of the live tail, in the order of their arrival. */
+  /** The last records of each partition before `cursor`, without a hole, in the order of their arrival. */
   records: readonly LogRecord[];
   cursor: string;
   state: "connecting" | "open" | "ended";
   /** The number of offsets that the node left out of the stream. */
   skipped: number;
-  /** Whether older records have been dropped from the live tail to make space for new ones. */
+  /** Whether older records have been dropped from the live tail, for space or because a gap followed them. */
   isTrimmed: boolean;
   problem?: Problem | undefined;
 }
@@ -82,8 +82,10 @@ function follow(query: Query, tail: Tail, render: () => void, reload: () => void
     next.isTrimmed ||= next.records.length + records.length > capacity;
     next.records = [...next.records, ...records].slice(-capacity);
   });
-  on("gap", ({ from, to }: { from: number; to: number }) => {
+  on("gap", ({ partition, from, to }: { partition: number; from: number; to: number }) => {
     next.skipped += to - from;
+    next.isTrimmed = true;
+    next.records = next.records.filter((record) => record.partition !== partition);
   });
   on("problem", (problem: Problem) => {
     next.state = "connecting";
