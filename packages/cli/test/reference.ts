@@ -28,9 +28,9 @@ const conventions = `## Common flags
 |---|---|
 | \`start\`, \`end\` | The first retained record; after the last committed one |
 | \`@42\` | An offset. PowerShell needs it in quotes. |
-| \`0:17,2:40\` | An offset for each listed partition, in \`consume\` and \`replay\`. Only these partitions are read. |
-| \`2026-05-01\`, \`2026-05-01T12:00:00+02:00\`, \`1777636800000\` | A time, in UTC unless it names a zone, or in Unix milliseconds |
-| \`now\`, \`-2h\`, \`-1h30m\` | A time relative to now, in \`ms\`, \`s\`, \`m\`, \`h\`, \`d\` or \`w\` |
+| \`0:17,2:40\`, \`3:@30\` | An offset for each listed partition, in \`consume\` and \`replay\`. Only these partitions are read. |
+| \`2026-05-01\`, \`2026-05-01T12:00:00+02:00\`, \`2026-05-01 12:00 UTC+02:00\`, \`1777636800000\` | A time, in UTC unless it names a zone, or in Unix milliseconds |
+| \`now\`, \`-2h\`, \`-1h30m\`, \`5 min ago\` | A time relative to now, in \`ms\`, \`s\`, \`m\`, \`h\`, \`d\` or \`w\` |
 
 A time stands for the first record at or after it, or the end if there is none. Without a group, two times select
 [exactly the records whose timestamps are between them](time-ranges.md).`;

@@ -394,7 +394,8 @@ test("the produce dialog and its command store the same record", async () => {
 });
 
 test("an export is whole after a leader's failover, and fails visibly if the console's node dies", async () => {
-  const count = 600;
+  // The file is large enough that the download outlasts the kill.
+  const count = 1_200;
   await varve.admin.createTopic({ name: "archive", partitions: 3 });
   const records = Array.from({ length: count }, (_, at) => ({
     key: String(at),
@@ -423,6 +424,9 @@ test("an export is whole after a leader's failover, and fails visibly if the con
     .flatMap((line) => JSON.parse(line).key ?? []);
   expect(keys.toSorted()).toEqual(records.map(({ key }) => key).toSorted());
 
+  supervisor.start([2]);
+  await supervisor.whenServing(AbortSignal.timeout(patience.timeout));
+  onTestFinished(() => supervisor.start([1]));
   expect((await exportDuringKill(1)).failure).not.toBeNull();
   await screen.sees("Node 1 is not responding");
 }, 120_000);

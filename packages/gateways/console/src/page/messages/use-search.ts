@@ -17,7 +17,7 @@ export function useSearch(
 ) {
   const [joined, setJoined] = useState({ first, page: first });
   const page = joined.first === first ? joined.page : first;
-  const isSearching = isWanted && page !== undefined && page.more && page.records.length === 0;
+  const isSearching = isWanted && page?.more === true && page.records.length === 0;
   const { data: next, problem } = useResource<RecordPage>(isSearching ? pathOf(page[link]) : undefined);
   useEffect(() => {
     if (next === undefined || page === undefined) return;
