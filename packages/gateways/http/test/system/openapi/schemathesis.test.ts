@@ -39,7 +39,7 @@ const neverSucceed = [
 async function seed(varve: Varve): Promise<void> {
   const { admin, raw } = varve;
   await admin.createTopics(
-    Object.entries({ orders: 2, spare: 1, changing: 1 }).map(([name, partitions]) => ({ name, partitions })),
+    Object.entries({ orders: 2, spare: 1, changing: 1, paced: 1 }).map(([name, partitions]) => ({ name, partitions })),
   );
   const records = Array.from({ length: 200 }, (_, id) => ({
     key: `k${id}`,
@@ -47,6 +47,7 @@ async function seed(varve: Varve): Promise<void> {
     headers: { a: "b" },
   }));
   await varve.send("orders", [...records, { key: Uint8Array.of(255), value: null }]);
+  await varve.send("paced", records);
   for (const group of ["billing", "spare"]) await admin.groups.seek(group, { offset: 1 }, { topics: ["orders"] });
   await varve.consume("orders", { group: "live", from: "earliest" })[Symbol.asyncIterator]().next();
   await varve.transaction((tx) => tx.send("orders", { value: "paid" }), { id: "payments" });
@@ -62,7 +63,7 @@ async function seed(varve: Varve): Promise<void> {
 
 /** Returns the id of a replay that can be resumed. */
 async function stopReplay(call: Call): Promise<string> {
-  const { id } = (await call("POST /v1/replays", { topic: "orders", to: { topic: "stopped" }, rate: 0.001 })).json;
+  const { id } = (await call("POST /v1/replays", { topic: "paced", to: { topic: "stopped" }, rate: 0.001 })).json;
   const written = async () => (await call(`GET /v1/replays/${id}`)).json.progress.written;
   await expect.poll(written, { timeout: 60_000 }).toBeGreaterThan(0);
   expect((await call(`POST /v1/replays/${id}/cancel`)).json.canResume).toBe(true);
