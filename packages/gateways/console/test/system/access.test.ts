@@ -223,7 +223,7 @@ test("a user with few rights sees a group and a queue, and can do only what it i
   await expect.poll(() => screen.figure("Depth"), patience).toMatch(/^[1-9]/);
   await actions().toEqual([]);
   await screen.page.getByRole("link", { name: "Dead letters" }).click();
-  await screen.sees("Access denied");
+  await screen.sees("varve acl allow vera read --topic dlq.mailer");
   await screen.page.getByRole("link", { name: "Waiting" }).click();
   await screen.sees("varve acl allow vera read --group mailer");
   expect(await screen.rows()).toEqual([]);
@@ -234,8 +234,18 @@ test("a user with few rights sees a group and a queue, and can do only what it i
   await screen.sees("customer-0");
   await actions().toContain("Purge");
   for (const name of ["Add job", "Pause", "Rate limit", "Delete"]) await actions().not.toContain(name);
+  await varve.send("secret-live", { value: "sought" }, { jobId: "sought" });
+  await screen.page.goto(`${url}/#/queues/mailer/job?id=sought`);
+  await screen.sees("Job sought");
   await screen.page.goto(`${url}/#/groups/billing`);
   await actions().toEqual(["Reset offsets"]);
+
+  const topic = { principal: "User:vera", resourceType: "topic", resourceName: "secret-live" } as const;
+  await security.createAcls([{ ...topic, operation: "all", permission: "deny" }]);
+  await expect.poll(() => screen.figure("Lag"), patience).toBe("–");
+  await screen.page.goto(`${url}/#/queues/mailer`);
+  await screen.sees("no topic that you may see");
+  expect(await screen.figure("Depth")).toBe("–");
 });
 
 test("deleting the user ends the tail and shows the login form", async () => {

@@ -74,4 +74,8 @@ test("without a majority, the leaders are not shown as known", async () => {
   await screen.sees("No controller responds as the active one");
   expect((await screen.rows(screen.region("Nodes"))).map((row) => row[1])).toEqual(["unknown", "unknown", "unknown"]);
   await screen.screenshotWidths("nodes-no-majority");
+  await screen.click("Topics");
+  await screen.sees("Unknown", screen.page.getByRole("row", { name: /payments/ }));
+  await screen.page.goto(`${url}/#/topics/payments/partitions`);
+  await screen.sees("Unknown", screen.page.getByRole("table"));
 });

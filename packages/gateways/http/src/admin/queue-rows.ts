@@ -63,7 +63,10 @@ export function summarize(queue: QueueDetails): QueueRow {
     memberCount: members.length,
     topics: [...new Set(partitions.map(({ topic }) => topic))],
     deadLetterTopic: config["errors.deadletterqueue.topic.name"] || null,
-    ...(counts.isComplete ? { depth, locked, delayed, oldestAgeMs, accepted, failed } : unknownFigures),
+    // A user who may describe none of its topics gets no partitions.
+    ...(counts.isComplete && partitions.length > 0
+      ? { depth, locked, delayed, oldestAgeMs, accepted, failed }
+      : unknownFigures),
     isPaused,
     hasNamedJobs: (config["share.policy"] ?? "workers") !== "workers",
     problemCount: problemsOf(queue).length,

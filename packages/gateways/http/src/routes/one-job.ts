@@ -114,7 +114,10 @@ export function oneJobRoutes(app: App, { memory }: AppContext): void {
   );
 
   for (const [action, summary, fields] of letterActions) {
-    const body = { ...object({}, { ...jobFields, ...fields }), examples: job.examples };
+    const body = {
+      ...object({}, { ...jobFields, ...(fields as { onlyDelayed: typeof onlyDelayed }) }),
+      examples: job.examples,
+    };
     app.post(
       `/v1/queues/:queue/job/${action}`,
       { schema: { operationId: `${action}Job`, summary, body, ...changed } },

@@ -29,7 +29,7 @@ export const groupColumns = [
   numberColumn<GroupRow>("Members", (group) => group.memberCount),
   sorted(
     "lag",
-    numberColumn<GroupRow>("Lag", (group) => group.lag),
+    numberColumn<GroupRow>("Lag", (group) => (group.topics.length > 0 ? group.lag : null)),
   ),
 ];
 

@@ -78,7 +78,7 @@ export function GroupScreen({ id }: { id: string }) {
               ) : (
                 <Figures
                   figures={{
-                    Lag: count(lag.data?.lag),
+                    Lag: count(topics.length > 0 ? lag.data?.lag : null),
                     Members: count(members.length),
                     Epoch: count(groupEpoch),
                     Protocol: protocol,

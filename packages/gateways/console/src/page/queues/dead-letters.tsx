@@ -4,13 +4,13 @@ import type { Discard, Redrive } from "@varve/rest-api";
 import { preview, request } from "../api/request.ts";
 import { url, withQuery } from "../api/url.ts";
 import { usePlanAtOnce } from "../api/use-plan.ts";
-import { Permitted } from "../shell/permitted.tsx";
+import { Permitted, Restricted } from "../shell/permitted.tsx";
 import { plural } from "../text/format.ts";
 import { DialogButton, FormDialog } from "../ui/dialog.tsx";
 import { Loading, Notice, ProblemNotice, planChanged } from "../ui/states.tsx";
 import { showToast } from "../ui/toast.tsx";
 import { JobList } from "./job-list.tsx";
-import { discardNeeds, type JobOwner, redriveNeeds, topicOption } from "./job-owner.ts";
+import { discardNeeds, type JobOwner, listNeeds, redriveNeeds, topicOption } from "./job-owner.ts";
 import { LetterErrors } from "./letter-errors.tsx";
 
 interface DialogProps {
@@ -18,7 +18,15 @@ interface DialogProps {
   onClose(): void;
 }
 
-export function DeadLetters({ owner, total }: { owner: JobOwner; total: number | null }) {
+export function DeadLetters(props: { owner: JobOwner; total: number | null }) {
+  return (
+    <Restricted needs={listNeeds(props.owner)}>
+      <LetterList {...props} />
+    </Restricted>
+  );
+}
+
+function LetterList({ owner, total }: { owner: JobOwner; total: number | null }) {
   const topic = owner.deadLetterTopic!;
   return (
     <JobList

@@ -14,6 +14,13 @@ export function changeNeeds({ groupId }: JobOwner, topics: readonly string[]): r
   return [["read", "group", groupId], ...topics.map((topic): Need => ["read", "topic", topic])];
 }
 
+export function listNeeds({ groupId, deadLetterTopic }: JobOwner): readonly Need[] {
+  return [
+    ["read", "topic", deadLetterTopic ?? undefined],
+    ["describe", "group", `${groupId}.redrive`],
+  ];
+}
+
 export function discardNeeds({ groupId, deadLetterTopic }: JobOwner): readonly Need[] {
   return [
     ["read", "group", `${groupId}.redrive`],

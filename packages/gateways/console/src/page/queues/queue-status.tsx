@@ -77,7 +77,7 @@ export function QueueStatus({ queue }: { queue: Queue }) {
         <Table<SharePartition>
           columns={partitionColumns}
           rows={partitions}
-          empty={<Empty title="The queue has not read a topic yet" />}
+          empty={<Empty title="The queue reads no topic that you may see" />}
         />
       </Card>
       <Card title="Workers">

@@ -9,16 +9,18 @@ import { Badge, Card } from "../ui/page.tsx";
 import { column, numberColumn, Table } from "../ui/table.tsx";
 import { AddPartitions } from "./add-partitions.tsx";
 import { DeleteRecords } from "./delete-records.tsx";
+import { useIsStale } from "./use-stale.ts";
 
 export function Partitions({ topic }: { topic: Topic }) {
   const { name, partitions } = topic;
+  const isStale = useIsStale();
   const isTiered = partitions.some(({ remoteBytes }) => remoteBytes !== null);
   const columns = [
     column<Partition>("Partition", ({ partition }) => (
       <a href={url`#/topics/${name}?partition=${partition}`}>{partition}</a>
     )),
-    column("State", stateOf),
-    column<Partition>("Leader", ({ leader }) => (leader === null ? "–" : `Node ${leader}`)),
+    column<Partition>("State", isStale ? () => "Unknown" : stateOf),
+    column<Partition>("Leader", ({ leader }) => (leader === null || isStale ? "–" : `Node ${leader}`)),
     column<Partition>("Replicas", ({ replicas }) => replicas.join(", ")),
     column<Partition>("ISR", ({ inSyncReplicas }) => inSyncReplicas.join(", ") || "–"),
     numberColumn<Partition>("Leader epoch", (one) => one.leaderEpoch),

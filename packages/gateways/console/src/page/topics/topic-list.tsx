@@ -12,10 +12,11 @@ import { SearchList } from "../ui/search-list.tsx";
 import { type Column, column, numberColumn, sorted } from "../ui/table.tsx";
 import { CreateTopic } from "./create-topic.tsx";
 import { RoleBadge } from "./pipeline-topic.tsx";
+import { useIsStale } from "./use-stale.ts";
 
 const healthTones = { healthy: "good", "under-replicated": "warn", offline: "bad" } as const;
 
-const columns: readonly Column<TopicRow>[] = [
+const columns = (isStale: boolean): readonly Column<TopicRow>[] => [
   sorted(
     "name",
     column("Name", ({ name, pipeline }) => (
@@ -26,7 +27,9 @@ const columns: readonly Column<TopicRow>[] = [
   ),
   sorted(
     "health",
-    column("Health", ({ health }) => (health ? <Badge tone={healthTones[health]}>{health}</Badge> : "–")),
+    column("Health", ({ health }) =>
+      isStale ? "Unknown" : health ? <Badge tone={healthTones[health]}>{health}</Badge> : "–",
+    ),
   ),
   sorted(
     "records",
@@ -73,6 +76,7 @@ function policyOf({ cleanupPolicy, retentionMs }: TopicRow): string {
 }
 
 export function TopicList() {
+  const isStale = useIsStale();
   const internal = useRoute().query.internal === "true";
   return (
     <>
@@ -95,7 +99,7 @@ export function TopicList() {
       </PageHeader>
       <SearchList
         kind="topic"
-        columns={columns}
+        columns={columns(isStale)}
         query={{ internal, details: true }}
         emptyHint="Create a topic to store records in."
       >

@@ -21,8 +21,6 @@ interface SearchListProps<Row> {
   readonly kind: string;
   /** What the page calls a row, if not `kind`. */
   readonly noun?: string;
-  /** A counter whose change makes the list load again. */
-  readonly version?: number;
   readonly columns: readonly Column<Row>[];
   /** The text for an empty list, which says how to create the first item. */
   readonly emptyHint: string;
@@ -39,7 +37,6 @@ const typingMs = 150;
 export function SearchList<Row>({
   kind,
   noun = kind,
-  version,
   columns,
   emptyHint,
   query,
@@ -53,9 +50,6 @@ export function SearchList<Row>({
     withQuery(`/${kind}s`, { ...query, search, sort, descending, after, limit }),
     slowPollMs,
   );
-  useEffect(() => {
-    if (version) resource.reload();
-  }, [version]);
   const sorting: Sorting = {
     key: sort ?? columns[0]!.sortKey ?? "",
     isDescending: descending === "true",

@@ -5,14 +5,7 @@ import { useState } from "preact/hooks";
 
 export type ShowDialog = (render: (close: () => void) => ComponentChildren) => void;
 
-/** Holds a list's open dialog. `version` changes whenever a dialog closes, so that the list can load again. */
-export function useDialog(): { dialog: ComponentChildren; show: ShowDialog; version: number } {
-  const [{ render, version }, setState] = useState<{ render?: Parameters<ShowDialog>[0]; version: number }>({
-    version: 0,
-  });
-  return {
-    dialog: render?.(() => setState({ version: version + 1 })),
-    show: (next) => setState({ render: next, version }),
-    version,
-  };
+export function useDialog(): { dialog: ComponentChildren; show: ShowDialog } {
+  const [{ render }, setState] = useState<{ render?: Parameters<ShowDialog>[0] }>({});
+  return { dialog: render?.(() => setState({})), show: (next) => setState({ render: next }) };
 }
