@@ -4,11 +4,7 @@ import type { RecordPage } from "@varve/rest-api";
 import { useEffect, useState } from "preact/hooks";
 import { useResource } from "../api/use-resource.ts";
 
-/**
- * Reads on from an empty page, while `isWanted`.
- * @param link the cursor that leads on.
- * @returns the pages that were read, as one page.
- */
+/** Follows the cursor `link` from an empty page while `isWanted`, and returns the pages that it has read as one. */
 export function useSearch(
   first: RecordPage | undefined,
   link: "cursor" | "previous",
