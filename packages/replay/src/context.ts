@@ -2,7 +2,6 @@
 
 import type { Varve } from "@varve/client";
 import { type Disk, type DiskFile, ignoreMissingFile, syncWriteBytesMax } from "@varve/runtime";
-import type { HeldCheckpoint } from "./checkpoint.ts";
 import type { RecordFilter } from "./filter.ts";
 
 export interface Directory extends Pick<Disk, "open" | "rename" | "syncDirectory" | "lock"> {
@@ -37,8 +36,6 @@ export interface ReplayOptions {
   readonly ports?: ReplayPorts | undefined;
   /** Lowers the number of keys and runs of offsets that a repair may hold in memory, for a server. */
   readonly repairSizeMax?: number | undefined;
-  /** Replaces `stateDirectory`, for a server's replay into a topic. */
-  readonly held?: HeldCheckpoint | undefined;
   /** Replaces `compileFilter`, for a server that limits the cost of its callers' filters. */
   readonly compileFilter?: ((expression: string) => Promise<RecordFilter>) | undefined;
 }

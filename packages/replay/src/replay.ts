@@ -1,7 +1,7 @@
 // Validates a spec and identifies the replay that it names, so that a rerun finds its checkpoint.
 
 import type { TopicDescription } from "@varve/client";
-import { type Checkpoint, loadCheckpoint } from "./checkpoint.ts";
+import { type Checkpoint, type HeldCheckpoint, loadCheckpoint } from "./checkpoint.ts";
 import type { Context, ReplayOptions, ReplayPorts } from "./context.ts";
 import { ReplayError } from "./error.ts";
 import { Hash } from "./hash.ts";
@@ -18,11 +18,16 @@ import { outputTarget } from "./targets/json-lines.ts";
 import type { Target } from "./targets/target.ts";
 import { topicTarget } from "./targets/topic.ts";
 
-export interface Replay extends StateLookup, StateLocation, Pick<ReplayOptions, "repairSizeMax" | "held"> {
+export interface ResumableOptions extends ReplayOptions {
+  /** Replaces `stateDirectory`, for a server's replay into a topic. */
+  readonly held?: HeldCheckpoint | undefined;
+}
+
+export interface Replay extends StateLookup, StateLocation, Pick<ResumableOptions, "repairSizeMax" | "held"> {
   readonly filter: SelectionFilter | undefined;
 }
 
-export async function identifyReplay(context: Context, spec: ReplaySpec, options: ReplayOptions): Promise<Replay> {
+export async function identifyReplay(context: Context, spec: ReplaySpec, options: ResumableOptions): Promise<Replay> {
   const { varve, signal } = context;
   const { topic, from = "earliest", until = "latest", where, stateDirectory } = spec;
   checkPositive({ rate: spec.rate, speed: spec.speed });

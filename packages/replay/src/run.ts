@@ -3,21 +3,21 @@
 import type { TopicRef, Varve } from "@varve/client";
 import { anySignal, DiskError, type DiskLock } from "@varve/runtime";
 import { type Progress, type RejectedRecord, type ReplayCounts, recoverDirectory, startOf } from "./checkpoint.ts";
-import type { Directory, ReplayOptions } from "./context.ts";
+import type { Directory } from "./context.ts";
 import { CopyLoop } from "./copy-loop.ts";
 import { ReplayError } from "./error.ts";
 import type { FilterFailures } from "./filter.ts";
 import { prepare, type ReplayPlan, withFindings } from "./plan.ts";
 import { completeCheckpoint } from "./removed-batches.ts";
 import { Repair } from "./repair-run.ts";
-import { identifyReplay, type Replay } from "./replay.ts";
+import { identifyReplay, type Replay, type ResumableOptions } from "./replay.ts";
 import { withEras } from "./source-loss.ts";
 import { StepWriter } from "./step-writer.ts";
 import type { ReplayProgress } from "./summary.ts";
 import { type TypedReplaySpec, untypedSpec } from "./typed.ts";
 import { compactionWarnings, rejectionWarnings } from "./warnings.ts";
 
-export interface RunOptions extends ReplayOptions {
+export interface RunOptions extends ResumableOptions {
   /** Like `signal`, but lets the writes to a topic finish, so that the last progress is exact. */
   readonly stop?: AbortSignal | undefined;
   /** Called once with the replay's plan, before the target is changed. */

@@ -1,7 +1,7 @@
 // Checks a replay into a topic: its frozen range against the records with its producer id.
 
 import type { TopicRef, Varve } from "@varve/client";
-import { createContext, type ReplayOptions } from "./context.ts";
+import { createContext } from "./context.ts";
 import { compare, type DiffOptions } from "./diff/compare.ts";
 import { commonTails, expiredCount, isExplainedByRetention } from "./diff/expired.ts";
 import type { DiffReport } from "./diff/report.ts";
@@ -15,14 +15,14 @@ import {
   type TopicRange,
   withoutExpired,
 } from "./range.ts";
-import { findCheckpoint, identifyReplay, type Replay } from "./replay.ts";
+import { findCheckpoint, identifyReplay, type Replay, type ResumableOptions } from "./replay.ts";
 import { timeOfBound } from "./selection.ts";
 import { filterOf } from "./selector.ts";
 import { isCompacted, readConfig } from "./targets/topic.ts";
 import { outputRange, type TopicState } from "./targets/topic-state.ts";
 import { type TypedReplaySpec, untypedSpec } from "./typed.ts";
 
-interface VerifyOptions extends ReplayOptions, Omit<DiffOptions, "timestamps"> {
+interface VerifyOptions extends ResumableOptions, Omit<DiffOptions, "timestamps"> {
   /** Reports as extra what other writers have added to the target since the replay began. */
   readonly includesOthers?: boolean | undefined;
 }
