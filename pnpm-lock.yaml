@@ -920,6 +920,9 @@ importers:
 
   packages/gateways/console:
     dependencies:
+      '@varve/model':
+        specifier: workspace:*
+        version: link:../../base/model
       '@varve/rest-api':
         specifier: workspace:*
         version: link:../rest-api

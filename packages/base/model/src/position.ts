@@ -59,7 +59,7 @@ function parseTime(text: string, nowMs: number): number | undefined {
   if (/^\d{13}$/.test(text)) return Number(text);
   const ago = text.startsWith("-") ? text.slice(1) : /^(.*) ago$/.exec(text)?.[1];
   if (ago === undefined) return parseDateTime(text);
-  const agoMs = parseDuration(ago.trim().replace("min", "m"));
+  const agoMs = parseDuration(ago.trim());
   return agoMs === undefined ? undefined : Math.max(0, nowMs - agoMs);
 }
 

@@ -33,8 +33,9 @@ async function compileScript() {
     cwd: import.meta.dirname,
     input: entry,
     platform: "browser",
-    // An install from git lacks this package's tsconfig.json.
+    // An install from git lacks this package's tsconfig.json, and the links between the packages.
     tsconfig: false,
+    resolve: { alias: { "@varve/model/units": join(import.meta.dirname, "../../../base/model/src/config/units.ts") } },
     transform: { target: "es2022", jsx: { runtime: "automatic", importSource: "preact" } },
     onLog: (level, log, handle) => handle(log.code === "UNRESOLVED_IMPORT" ? "error" : level, log),
   });

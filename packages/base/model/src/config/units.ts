@@ -4,11 +4,12 @@ const unitMs: Readonly<Record<string, number>> = {
   ms: 1,
   s: 1_000,
   m: 60_000,
+  min: 60_000,
   h: 3_600_000,
   d: 86_400_000,
   w: 604_800_000,
 };
-const durationPart = /(\d+(?:\.\d+(?! *ms))?) *(ms|s|m|h|d|w) */gy;
+const durationPart = /(\d+(?:\.\d+(?! *ms))?) *(ms|min|s|m|h|d|w) */gy;
 
 /** Parses a duration such as `90s`, `1.5h` or `1h30m` into milliseconds. Every number needs a unit. */
 export function parseDuration(text: string): number | undefined {

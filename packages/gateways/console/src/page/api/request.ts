@@ -24,6 +24,10 @@ export const changes = new Store(0);
 /** The warnings and failures that no open screen shows. They stay until the user dismisses them. */
 export const alerts = new Store<readonly string[]>([]);
 
+export function reloadAll(): void {
+  changes.set(changes.value + 1);
+}
+
 export function addAlerts(texts: readonly string[]): void {
   if (texts.length > 0) alerts.set([...new Set([...alerts.value, ...texts])]);
 }
@@ -45,7 +49,7 @@ export async function request<T = void>(
 ): Promise<T> {
   if (method === "GET") return send(method, path, body, signal);
   // A failed change may have taken effect in part.
-  const result = await send<T>(method, path, body, signal).finally(() => changes.set(changes.value + 1));
+  const result = await send<T>(method, path, body, signal).finally(reloadAll);
   addAlerts((result as { warnings?: string[] } | undefined)?.warnings ?? []);
   return result;
 }

@@ -8,7 +8,6 @@ export interface Resource<T> {
   /** The last response. It is kept while a transient problem lasts. */
   readonly data: T | undefined;
   readonly problem: Problem | undefined;
-  reload(): void;
 }
 
 interface Loaded<T> {
@@ -26,7 +25,6 @@ export const slowPollMs = 5_000;
  */
 export function useResource<T>(path: string | undefined, intervalMs?: number): Resource<T> {
   const [loaded, setLoaded] = useState<Loaded<T>>({ path });
-  const [version, setVersion] = useState(0);
   const changeCount = useStore(changes);
   useEffect(() => {
     if (path === undefined) return;
@@ -58,7 +56,8 @@ export function useResource<T>(path: string | undefined, intervalMs?: number): R
       controller.abort();
       clearTimeout(timer);
     };
-  }, [path, intervalMs, version, changeCount]);
-  const { data, problem } = loaded.path === path ? loaded : { data: undefined, problem: undefined };
-  return { data, problem, reload: () => setVersion((last) => last + 1) };
+  }, [path, intervalMs, changeCount]);
+  return loaded.path === path
+    ? { data: loaded.data, problem: loaded.problem }
+    : { data: undefined, problem: undefined };
 }

@@ -58,7 +58,7 @@ export function GroupScreen({ id }: { id: string }) {
             <DeleteButton kind="group" name={id} effect={deletion} />
             <Permitted needs={[["read", "group", id]]}>
               <DialogButton label="Reset offsets" class={pipeline ? "" : "primary"}>
-                {(close) => <ResetOffsets id={id} topics={topics} hasState={pipeline !== undefined} onClose={close} />}
+                <ResetOffsets id={id} topics={topics} hasState={pipeline !== undefined} />
               </DialogButton>
             </Permitted>
           </>

@@ -32,13 +32,11 @@ export function ResetOffsets({
   id,
   topics,
   hasState,
-  onClose,
 }: {
   id: string;
   topics: readonly string[];
   /** Whether the group is a pipeline with state. */
   hasState: boolean;
-  onClose(): void;
 }) {
   const [fields, bind] = useFields({ to: "", topic: "", mode: modes[0] });
   const path = url`/groups/${id}/seek`;
@@ -78,7 +76,6 @@ export function ResetOffsets({
         flags: { ...target, topic: fields.topic, yes: seek !== undefined },
       })}
       onSubmit={planned.submit}
-      onClose={onClose}
     >
       {hasState && (
         <Notice tone="warn">

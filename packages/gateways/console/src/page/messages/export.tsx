@@ -15,7 +15,7 @@ import { positionHint, type Search, searchExample } from "./search-form.tsx";
 
 const extensions = { "JSON lines": "jsonl", CSV: "csv" } as const;
 
-export function Export({ topic, search, onClose }: { topic: string; search: Search; onClose(): void }) {
+export function Export({ topic, search }: { topic: string; search: Search }) {
   const { partition } = search;
   const [typed, bind] = useFields({ from: search.from === "end" ? "" : search.from, until: "", filter: search.filter });
   const range = { from: withZone(typed.from), until: withZone(typed.until), filter: celOf(typed.filter.trim()) };
@@ -53,7 +53,6 @@ export function Export({ topic, search, onClose }: { topic: string; search: Sear
       submitLabel={warning === undefined ? "Download" : "Download anyway"}
       command={() => ({ path: "consume", args: [topic], flags })}
       onSubmit={download}
-      onClose={onClose}
     >
       <div class="fields">
         <TextField label="From" placeholder="start" hint={positionHint()} {...bind("from")} />

@@ -67,18 +67,18 @@ interface RecordsProps {
 
 function Records({ path, pathOf, topic, canResend, search, view, isNewestFirst, opened }: RecordsProps) {
   const { from, partition, filter } = search;
-  const { data: first, problem, reload } = useResource<RecordPage>(path);
+  const { data: first, problem } = useResource<RecordPage>(path);
   const [isPaused, setPaused] = useState(false);
   const isLive = view === "newest" && !isPaused;
   const isForward = view === "position" || view === "newer";
-  const tail = useTail({ topic, partition, filter: celOf(filter) }, first, isLive, reload);
+  const tail = useTail({ topic, partition, filter: celOf(filter) }, first, isLive);
   const isWanted = useStore(isVisible) && !isPaused && !tail.isTrimmed;
   const { page, ...further } = useSearch(first, isForward ? "cursor" : "previous", pathOf, isWanted);
   const records = useMemo(() => {
     const shown = page === first || tail.isTrimmed ? tail.records : [...page!.records, ...tail.records];
     return isNewestFirst ? shown.toReversed() : shown;
   }, [page, tail.records, isNewestFirst]);
-  if (page === undefined) return <Card>{problem ? <Failed problem={problem} onRetry={reload} /> : <Loading />}</Card>;
+  if (page === undefined) return <Card>{problem ? <Failed problem={problem} /> : <Loading />}</Card>;
 
   const sought = plainTextOf(filter);
   const move = (query: Query) => () => setQuery({ ...firstPage, ...query });
@@ -113,7 +113,7 @@ function Records({ path, pathOf, topic, canResend, search, view, isNewestFirst, 
         <span class="grow" />
         <CopyCli command={() => ({ path: "consume", args: [topic], flags })} />
         <DialogButton label="Export">
-          {(close) => <Export topic={topic} search={search} onClose={close} />}
+          <Export topic={topic} search={search} />
         </DialogButton>
       </div>
       <ProblemNotice problem={tail.problem ?? further.problem} />

@@ -23,13 +23,13 @@ export function ProduceButton({ label, class: kind = "", ...props }: ProduceProp
   return (
     <Permitted needs={[["write", "topic", props.topic]]}>
       <DialogButton label={label} class={kind}>
-        {(close) => <Produce {...props} onClose={close} />}
+        <Produce {...props} />
       </DialogButton>
     </Permitted>
   );
 }
 
-function Produce({ topic, original, isJob, onClose }: ProduceProps & { onClose(): void }) {
+function Produce({ topic, original, isJob }: ProduceProps) {
   const [draft, bind] = useFields({ ...draftOf(original), jobName: "" });
   const envelope = () => envelopeOf({ ...draft, headers: withJobName(draft.headers, draft.jobName) }, topic, original);
   const kept = keptPartition(draft, topic, original);
@@ -54,7 +54,6 @@ function Produce({ topic, original, isJob, onClose }: ProduceProps & { onClose()
       submitLabel="Send"
       command={command}
       onSubmit={send}
-      onClose={onClose}
     >
       <div class="fields">
         <TextField label={draft.keyForm === "Base64" ? "Key (base64)" : "Key"} placeholder="None" {...bind("key")} />

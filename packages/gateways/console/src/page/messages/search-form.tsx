@@ -1,7 +1,7 @@
 // The position, partition and filter of a topic's messages.
 
 import { useLayoutEffect, useMemo } from "preact/hooks";
-import { changes } from "../api/request.ts";
+import { reloadAll } from "../api/request.ts";
 import { setQuery } from "../shell/router.ts";
 import { Form, SelectField, TextField, useFields } from "../ui/controls.tsx";
 import { isUtc, withZone } from "../ui/time.tsx";
@@ -28,7 +28,7 @@ export function SearchForm({ search, partitionCount }: { search: Search; partiti
   const apply = (partition: string) => {
     setQuery({ ...firstPage, from: withZone(typed.from), filter: typed.filter.trim(), partition });
     // An unchanged search runs again too.
-    changes.set(changes.value + 1);
+    reloadAll();
   };
   return (
     <Form class="search-form" onSubmit={() => apply(search.partition)}>

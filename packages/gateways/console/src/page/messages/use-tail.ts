@@ -3,7 +3,7 @@
 
 import type { LogRecord, RecordPage } from "@varve/rest-api";
 import { useEffect, useMemo, useState } from "preact/hooks";
-import { apiUrl, isTransient, type Problem } from "../api/request.ts";
+import { apiUrl, isTransient, type Problem, reloadAll } from "../api/request.ts";
 import { type Query, withQuery } from "../api/url.ts";
 import { pollMs } from "../api/use-resource.ts";
 import { Store, useStore } from "../store.ts";
@@ -30,14 +30,8 @@ document.addEventListener("visibilitychange", () => isVisible.set(!document.hidd
 
 /**
  * Streams a topic's new records for the live tail.
- * @param reload reads the page again, which reveals why the node rejected the stream.
  */
-export function useTail(
-  query: Query,
-  page: RecordPage | undefined,
-  isLive: boolean,
-  reload: () => void,
-): Readonly<Tail> {
+export function useTail(query: Query, page: RecordPage | undefined, isLive: boolean): Readonly<Tail> {
   const tail = useMemo(
     (): Tail => ({
       records: page?.records ?? [],
@@ -51,10 +45,7 @@ export function useTail(
   const [, setRenders] = useState(0);
   // A browser allows six connections to a node, so a hidden tab gives its own up.
   const isWanted = useStore(isVisible) && isLive && page !== undefined;
-  useEffect(
-    () => (isWanted ? follow(query, tail, () => setRenders((last) => last + 1), reload) : undefined),
-    [tail, isWanted],
-  );
+  useEffect(() => (isWanted ? follow(query, tail, () => setRenders((last) => last + 1)) : undefined), [tail, isWanted]);
   return tail;
 }
 
@@ -62,7 +53,7 @@ export function useTail(
  * Streams records into `tail`.
  * @returns a function that stops the stream. Records that were not rendered yet are read again later.
  */
-function follow(query: Query, tail: Tail, render: () => void, reload: () => void): () => void {
+function follow(query: Query, tail: Tail, render: () => void): () => void {
   const capacity = capacityFor(tail.records);
   const source = new EventSource(
     apiUrl(withQuery("/stream", { ...query, cursor: tail.cursor, batch: true, decode: true, sample: capacity })),
@@ -96,7 +87,8 @@ function follow(query: Query, tail: Tail, render: () => void, reload: () => void
   // The browser reconnects by itself, unless the node has rejected the request.
   on("error", () => {
     next.state = "connecting";
-    if (source.readyState === EventSource.CLOSED) retry = setTimeout(reload, pollMs);
+    // Reading the page again reveals why the node has rejected the stream.
+    if (source.readyState === EventSource.CLOSED) retry = setTimeout(reloadAll, pollMs);
   });
   const timer = setInterval(() => {
     if (!isChanged) return;

@@ -9,13 +9,12 @@ import { byteRateText, parseByteRate } from "../text/byte-rate.ts";
 import { bytes, count, duration, plural } from "../text/format.ts";
 import { TextField } from "../ui/controls.tsx";
 import { CopyCli } from "../ui/copy-cli.tsx";
-import { FormDialog } from "../ui/dialog.tsx";
+import { FormDialog, type ShowDialog } from "../ui/dialog.tsx";
 import { Badge, Card } from "../ui/page.tsx";
 import { Prose } from "../ui/prose.tsx";
 import { Notice } from "../ui/states.tsx";
 import { RelativeTime } from "../ui/time.tsx";
 import { showToast } from "../ui/toast.tsx";
-import type { ShowDialog } from "../ui/use-dialog.ts";
 
 export const alterCluster: Need = ["alter", "cluster"];
 
@@ -54,12 +53,12 @@ export function BalanceProgress({ status, show }: { status: BalanceStatus; show:
         {isRunning && (
           <div class="row">
             <Permitted needs={[alterCluster]}>
-              <button type="button" onClick={() => show((close) => <ThrottleDialog rate={rate} onClose={close} />)}>
+              <button type="button" onClick={() => show(<ThrottleDialog rate={rate} />)}>
                 Change throttle
               </button>
             </Permitted>
             <Permitted needs={[alterCluster]}>
-              <button type="button" onClick={() => show((close) => <StopDialog goal={goal} onClose={close} />)}>
+              <button type="button" onClick={() => show(<StopDialog goal={goal} />)}>
                 Stop
               </button>
             </Permitted>
@@ -86,7 +85,7 @@ async function alterPlan(method: string, body?: object): Promise<void> {
   if (status === null) showToast("The plan has already ended");
 }
 
-function ThrottleDialog({ rate, onClose }: { rate: number; onClose(): void }) {
+function ThrottleDialog({ rate }: { rate: number }) {
   const [text, setText] = useState(byteRateText(rate));
   return (
     <FormDialog
@@ -94,14 +93,13 @@ function ThrottleDialog({ rate, onClose }: { rate: number; onClose(): void }) {
       submitLabel="Save"
       command={() => ({ path: "cluster balance", flags: { "set-throttle": byteRateText(parseThrottle(text)) || "0" } })}
       onSubmit={() => alterPlan("PATCH", { throttleBytesPerSecond: parseThrottle(text) })}
-      onClose={onClose}
     >
       <ThrottleField value={text} onChange={setText} />
     </FormDialog>
   );
 }
 
-function StopDialog({ goal, onClose }: { goal: BalanceStatus["goal"]; onClose(): void }) {
+function StopDialog({ goal }: { goal: BalanceStatus["goal"] }) {
   return (
     <FormDialog
       title={`Stop the ${goal}?`}
@@ -109,7 +107,6 @@ function StopDialog({ goal, onClose }: { goal: BalanceStatus["goal"]; onClose():
       isDestructive
       command={() => ({ path: "cluster balance", flags: { cancel: true } })}
       onSubmit={() => alterPlan("DELETE")}
-      onClose={onClose}
     >
       <p>Running moves are reverted, and finished ones stay.</p>
     </FormDialog>

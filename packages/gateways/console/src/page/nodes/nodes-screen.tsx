@@ -6,13 +6,12 @@ import { pollMs, useResource } from "../api/use-resource.ts";
 import { Permitted } from "../shell/permitted.tsx";
 import { count, plural } from "../text/format.ts";
 import { CopyCli } from "../ui/copy-cli.tsx";
-import { FormDialog } from "../ui/dialog.tsx";
+import { FormDialog, useDialog } from "../ui/dialog.tsx";
 import { Badge, Card, PageHeader } from "../ui/page.tsx";
 import { actionColumn, RowAction } from "../ui/row-action.tsx";
 import { Empty, Loaded } from "../ui/states.tsx";
 import { column, numberColumn, Table } from "../ui/table.tsx";
 import { showToast } from "../ui/toast.tsx";
-import { useDialog } from "../ui/use-dialog.ts";
 import { alterCluster, BalanceProgress } from "./balance-progress.tsx";
 import { MemoryCard } from "./memory-card.tsx";
 import { nodeColumns } from "./node-columns.tsx";
@@ -33,9 +32,7 @@ export function NodesScreen() {
           label="Decommission"
           subject={`node ${nodeId}`}
           need={alterCluster}
-          onClick={() =>
-            show((close) => <PlanDialog leaving={nodeId} hasDomains={hasDomains} running={status} onClose={close} />)
-          }
+          onClick={() => show(<PlanDialog leaving={nodeId} hasDomains={hasDomains} running={status} />)}
         />
       ),
   );
@@ -44,16 +41,12 @@ export function NodesScreen() {
       <PageHeader title="Nodes">
         <CopyCli command={() => ({ path: "cluster nodes" })} />
         <Permitted needs={[alterCluster]}>
-          <button type="button" onClick={() => show((close) => <ElectDialog onClose={close} />)}>
+          <button type="button" onClick={() => show(<ElectDialog />)}>
             Elect leaders
           </button>
         </Permitted>
         <Permitted needs={[alterCluster]}>
-          <button
-            type="button"
-            class="primary"
-            onClick={() => show((close) => <PlanDialog running={status} onClose={close} />)}
-          >
+          <button type="button" class="primary" onClick={() => show(<PlanDialog running={status} />)}>
             Balance
           </button>
         </Permitted>
@@ -124,7 +117,7 @@ function Quorum({ list: { quorum, nodes, featureLevel } }: { list: NodeList }) {
   );
 }
 
-function ElectDialog({ onClose }: { onClose(): void }) {
+function ElectDialog() {
   const elect = async () => {
     const { elected } = await request<{ elected: number }>("POST", "/cluster/elections", {});
     showToast(
@@ -139,7 +132,6 @@ function ElectDialog({ onClose }: { onClose(): void }) {
       submitLabel="Elect"
       command={() => ({ path: "partition elect" })}
       onSubmit={elect}
-      onClose={onClose}
     >
       <p>
         Each partition's first replica becomes its leader, if it is in sync. No data moves, and clients follow by

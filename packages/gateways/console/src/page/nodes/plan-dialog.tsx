@@ -6,7 +6,7 @@ import { preview, request } from "../api/request.ts";
 import { usePlanAtOnce } from "../api/use-plan.ts";
 import { byteRateText } from "../text/byte-rate.ts";
 import { bytes, count, plural } from "../text/format.ts";
-import { TextField, useFields } from "../ui/controls.tsx";
+import { useFields } from "../ui/controls.tsx";
 import { FormDialog } from "../ui/dialog.tsx";
 import { Loading, Notice, ProblemNotice, planChanged } from "../ui/states.tsx";
 import { type Column, column, numberColumn, Table } from "../ui/table.tsx";
@@ -18,14 +18,12 @@ interface PlanProps {
   /** Whether the nodes have racks or hosts configured, over which a plan spreads each partition's replicas. */
   readonly hasDomains?: boolean | undefined;
   readonly running: BalanceStatus | null | undefined;
-  onClose(): void;
 }
 
-export function PlanDialog({ leaving, hasDomains, running, onClose }: PlanProps) {
+export function PlanDialog({ leaving, hasDomains, running }: PlanProps) {
   const current = running?.state === "running" ? running : undefined;
-  const [{ throttle, typed }, bind] = useFields({
+  const [{ throttle }, bind] = useFields({
     throttle: byteRateText(current?.throttleBytesPerSecond ?? null),
-    typed: "",
   });
   const [allowSharedRacks, setAllowSharedRacks] = useState(false);
   const isBalance = leaving === undefined;
@@ -53,10 +51,10 @@ export function PlanDialog({ leaving, hasDomains, running, onClose }: PlanProps)
       title={isBalance ? "Balance the cluster" : `Decommission node ${leaving}?`}
       submitLabel={isBalance ? "Start" : "Decommission"}
       isDestructive={!isBalance}
-      isDisabled={!hasWork || (!isBalance && typed.trim() !== `${leaving}`)}
+      isDisabled={!hasWork}
+      confirmation={hasWork && !isBalance && { noun: "node's id", text: `${leaving}` }}
       command={command}
       onSubmit={submit}
-      onClose={onClose}
     >
       <p>
         {isBalance
@@ -79,7 +77,6 @@ export function PlanDialog({ leaving, hasDomains, running, onClose }: PlanProps)
         </Notice>
       )}
       {hasWork && <ThrottleField {...bind("throttle")} />}
-      {hasWork && !isBalance && <TextField label="Type the node's id to confirm" {...bind("typed")} />}
     </FormDialog>
   );
 }

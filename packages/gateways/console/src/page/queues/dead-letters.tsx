@@ -13,11 +13,6 @@ import { JobList } from "./job-list.tsx";
 import { discardNeeds, type JobOwner, listNeeds, redriveNeeds, topicOption } from "./job-owner.ts";
 import { LetterErrors } from "./letter-errors.tsx";
 
-interface DialogProps {
-  readonly owner: JobOwner;
-  onClose(): void;
-}
-
 export function DeadLetters(props: { owner: JobOwner; total: number | null }) {
   return (
     <Restricted needs={listNeeds(props.owner)}>
@@ -43,12 +38,12 @@ function LetterList({ owner, total }: { owner: JobOwner; total: number | null })
         <>
           <Permitted needs={discardNeeds(owner)}>
             <DialogButton label="Discard all" isDisabled={isEmpty}>
-              {(close) => <DiscardAll owner={owner} onClose={close} />}
+              <DiscardAll owner={owner} />
             </DialogButton>
           </Permitted>
           <Permitted needs={redriveNeeds(owner, owner.topics)}>
             <DialogButton label="Retry all" isDisabled={isEmpty}>
-              {(close) => <RetryAll owner={owner} onClose={close} />}
+              <RetryAll owner={owner} />
             </DialogButton>
           </Permitted>
         </>
@@ -87,7 +82,7 @@ function useLetterPlan<Result extends { more: boolean }>(
   return { plan, state, submit };
 }
 
-function RetryAll({ owner, onClose }: DialogProps) {
+function RetryAll({ owner }: { owner: JobOwner }) {
   const { plan, state, submit } = useLetterPlan<Redrive>(
     owner,
     ["redrive", "Retried"],
@@ -103,7 +98,6 @@ function RetryAll({ owner, onClose }: DialogProps) {
       isDisabled={!plan?.redriven}
       command={() => ({ path: "queue redrive", args: [owner.groupId], flags })}
       onSubmit={submit}
-      onClose={onClose}
     >
       <p>
         Each is appended to its topic again, marked for this {owner.kind}. Other queues and SDK groups skip the copies,
@@ -124,7 +118,7 @@ function RetryAll({ owner, onClose }: DialogProps) {
   );
 }
 
-function DiscardAll({ owner, onClose }: DialogProps) {
+function DiscardAll({ owner }: { owner: JobOwner }) {
   const { plan, state, submit } = useLetterPlan<Discard>(
     owner,
     ["discard", "Discarded"],
@@ -140,7 +134,6 @@ function DiscardAll({ owner, onClose }: DialogProps) {
       isDisabled={!plan?.discarded}
       command={() => ({ path: "queue discard", args: [owner.groupId], flags })}
       onSubmit={submit}
-      onClose={onClose}
     >
       <p>A discarded job cannot be retried. Its record stays in {owner.deadLetterTopic}.</p>
       {state}

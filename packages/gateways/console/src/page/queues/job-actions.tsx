@@ -46,17 +46,14 @@ function LetterActions({ owner, jobs, onChanged }: ActionProps) {
       </Permitted>
       <Permitted needs={discardNeeds(owner)}>
         <DialogButton label="Discard">
-          {(close) => (
-            <FormDialog
-              title={`Discard ${plural(jobs.length, "dead letter")}?`}
-              submitLabel={`Discard ${plural(jobs.length, "dead letter")}`}
-              isDestructive
-              onSubmit={discard}
-              onClose={close}
-            >
-              <p>A discarded job cannot be retried. Its record stays in {owner.deadLetterTopic}.</p>
-            </FormDialog>
-          )}
+          <FormDialog
+            title={`Discard ${plural(jobs.length, "dead letter")}?`}
+            submitLabel={`Discard ${plural(jobs.length, "dead letter")}`}
+            isDestructive
+            onSubmit={discard}
+          >
+            <p>A discarded job cannot be retried. Its record stays in {owner.deadLetterTopic}.</p>
+          </FormDialog>
         </DialogButton>
       </Permitted>
     </>
@@ -96,23 +93,20 @@ function UnfinishedActions({ owner, jobs, onChanged }: ActionProps) {
       )}
       <Permitted needs={needs}>
         <DialogButton label={jobs.length === 1 ? "Cancel job" : "Cancel jobs"}>
-          {(close) => (
-            <FormDialog
-              title={`Cancel ${plural(jobs.length, "job")}?`}
-              submitLabel={`Cancel ${plural(jobs.length, "job")}`}
-              closeLabel="Keep"
-              isDestructive
-              onSubmit={() => change("cancel", "Cancelled")}
-              onClose={close}
-            >
-              <p>A cancelled job is not delivered again, and leaves no dead letter. Its record stays in the topic.</p>
-              {jobs.some(({ state }) => state === "locked") && (
-                <Notice tone="warn">
-                  A running job's worker loses the lock and is told to stop. What the job has done so far stays done.
-                </Notice>
-              )}
-            </FormDialog>
-          )}
+          <FormDialog
+            title={`Cancel ${plural(jobs.length, "job")}?`}
+            submitLabel={`Cancel ${plural(jobs.length, "job")}`}
+            closeLabel="Keep"
+            isDestructive
+            onSubmit={() => change("cancel", "Cancelled")}
+          >
+            <p>A cancelled job is not delivered again, and leaves no dead letter. Its record stays in the topic.</p>
+            {jobs.some(({ state }) => state === "locked") && (
+              <Notice tone="warn">
+                A running job's worker loses the lock and is told to stop. What the job has done so far stays done.
+              </Notice>
+            )}
+          </FormDialog>
         </DialogButton>
       </Permitted>
     </>

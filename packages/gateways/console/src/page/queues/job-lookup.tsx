@@ -2,6 +2,7 @@
 
 import type { Queue } from "@varve/rest-api";
 import { useLayoutEffect, useState } from "preact/hooks";
+import { reloadAll } from "../api/request.ts";
 import { setQuery, useRoute } from "../shell/router.ts";
 import { visible } from "../text/fields.ts";
 import { Form, TextField } from "../ui/controls.tsx";
@@ -16,10 +17,7 @@ export function JobLookup({ queue }: { queue: Queue }) {
   const resource = useJobStatus(queue.groupId, id ? { id } : at ? { topic, partition, offset } : undefined);
   return (
     <>
-      <IdForm
-        id={id}
-        onSubmit={(typed) => (typed === id ? resource.reload() : setQuery({ id: typed, at: undefined }))}
-      />
+      <IdForm id={id} onSubmit={(typed) => (typed === id ? reloadAll() : setQuery({ id: typed, at: undefined }))} />
       {name === "" ? (
         <Empty title="Find a job by its id">
           A job has an id if it was sent with <code>jobId</code> or <code>keepResult</code>.

@@ -4,7 +4,7 @@ import type { Queue } from "@varve/rest-api";
 import { request } from "../api/request.ts";
 import { url } from "../api/url.ts";
 import { Permitted } from "../shell/permitted.tsx";
-import { count, duration, parseDuration } from "../text/format.ts";
+import { count, duration, exactDuration, parseDuration } from "../text/format.ts";
 import { ActionButton } from "../ui/action-button.tsx";
 import { TextField, useFields } from "../ui/controls.tsx";
 import { DialogButton, FormDialog } from "../ui/dialog.tsx";
@@ -33,7 +33,9 @@ export function QueueControls({ queue }: { queue: Queue }) {
   return (
     <>
       <Permitted needs={[["alter-configs", "group", groupId]]}>
-        <DialogButton label="Rate limit">{(close) => <RateLimit queue={queue} onClose={close} />}</DialogButton>
+        <DialogButton label="Rate limit">
+          <RateLimit queue={queue} />
+        </DialogButton>
       </Permitted>
       <Permitted needs={[["alter-configs", "group", groupId]]}>
         <ActionButton label={isPaused ? "Resume" : "Pause"} class={isPaused ? "primary" : ""} action={toggle} />
@@ -45,11 +47,10 @@ export function QueueControls({ queue }: { queue: Queue }) {
 const jobsKey = "share.rate.limit.jobs";
 const intervalKey = "share.rate.limit.interval.ms";
 
-function RateLimit({ queue: { groupId, rateLimit }, onClose }: { queue: Queue; onClose(): void }) {
-  const intervalMs = rateLimit?.intervalMs ?? 1_000;
+function RateLimit({ queue: { groupId, rateLimit } }: { queue: Queue }) {
   const [{ jobs, interval }, bind] = useFields({
     jobs: String(rateLimit?.jobs ?? ""),
-    interval: parseDuration("", duration(intervalMs)) === intervalMs ? duration(intervalMs) : `${intervalMs} ms`,
+    interval: exactDuration(rateLimit?.intervalMs ?? 1_000),
   });
   const settings = () => ({
     [jobsKey]: jobs === "" ? null : jobs,
@@ -67,7 +68,6 @@ function RateLimit({ queue: { groupId, rateLimit }, onClose }: { queue: Queue; o
       submitLabel="Save"
       command={() => ({ path: "queue config", args: [groupId], flags: flags() })}
       onSubmit={save}
-      onClose={onClose}
     >
       <p>Limits the deliveries to all workers together, retries included.</p>
       <div class="fields">

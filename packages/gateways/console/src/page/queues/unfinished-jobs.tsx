@@ -1,13 +1,11 @@
 // A queue's waiting, running or delayed jobs.
 
 import type { Queue } from "@varve/rest-api";
-import { useState } from "preact/hooks";
 import { request } from "../api/request.ts";
 import { url } from "../api/url.ts";
 import { ProduceButton } from "../messages/produce.tsx";
 import { Permitted } from "../shell/permitted.tsx";
 import { plural } from "../text/format.ts";
-import { TextField } from "../ui/controls.tsx";
 import { DialogButton, FormDialog } from "../ui/dialog.tsx";
 import { showToast } from "../ui/toast.tsx";
 import { JobList } from "./job-list.tsx";
@@ -73,7 +71,7 @@ export function UnfinishedJobs({ queue, view }: ViewProps) {
           {topics.length === 1 && <ProduceButton label="Add job" topic={topics[0]!} isJob />}
           <Permitted needs={changeNeeds(owner, topics)}>
             <DialogButton label="Purge" isDisabled={isEmpty}>
-              {(close) => <Purge queue={queue} view={view} onClose={close} />}
+              <Purge queue={queue} view={view} />
             </DialogButton>
           </Permitted>
         </>
@@ -82,9 +80,8 @@ export function UnfinishedJobs({ queue, view }: ViewProps) {
   );
 }
 
-function Purge({ queue, view, onClose }: ViewProps & { onClose(): void }) {
+function Purge({ queue, view }: ViewProps) {
   const { groupId } = queue;
-  const [typed, setTyped] = useState("");
   const total = view.total(queue);
   const purge = async () => {
     const { partitions } = await request<{ partitions: readonly { purged?: number }[] }>(
@@ -104,17 +101,15 @@ function Purge({ queue, view, onClose }: ViewProps & { onClose(): void }) {
       title={`Purge the ${view.noun}s of ${groupId}?`}
       submitLabel={`Purge ${view.noun}s`}
       isDestructive
-      isDisabled={typed.trim() !== groupId.trim()}
+      confirmation={{ noun: "queue's name", text: groupId }}
       command={() => ({ path: "queue purge", args: [groupId], flags: { state: view.purged, yes: true } })}
       onSubmit={purge}
-      onClose={onClose}
     >
       <p>
         This drops every {view.noun}
         {total !== null && `, now ${plural(total, "job")}`}, without a dead letter. Jobs in other states stay, as do the
         records in the topics.
       </p>
-      <TextField label="Type the queue's name to confirm" value={typed} onChange={setTyped} />
     </FormDialog>
   );
 }

@@ -6,7 +6,8 @@ import { type Query, url, withQuery } from "../api/url.ts";
 import { useResource } from "../api/use-resource.ts";
 import { JobNameField, withJobName } from "../queues/job-name.tsx";
 import { navigate } from "../shell/router.ts";
-import { optionalNumber, pairsOf, Segmented, TextField, useFields } from "../ui/controls.tsx";
+import { headersOf } from "../text/form-values.ts";
+import { optionalNumber, Segmented, TextField, useFields } from "../ui/controls.tsx";
 import { FormDialog } from "../ui/dialog.tsx";
 import { Prose } from "../ui/prose.tsx";
 import { Notice } from "../ui/states.tsx";
@@ -14,7 +15,7 @@ import { TimeIn } from "./status.tsx";
 
 const typingMs = 400;
 
-export function CreateSchedule({ onClose }: { onClose(): void }) {
+export function CreateSchedule() {
   const [kind, setKind] = useState<"Cron" | "Interval">("Cron");
   const [fields, bind] = useFields({
     name: "",
@@ -39,7 +40,7 @@ export function CreateSchedule({ onClose }: { onClose(): void }) {
       if (!(error instanceof ApiError && error.problem.status === 404)) throw error;
     });
     if (existing !== undefined) throw new Error(`schedule ${name} already exists`);
-    await request("PUT", path, { ...times, topic, record: { key: key || null, value, headers: pairsOf(headers) } });
+    await request("PUT", path, { ...times, topic, record: { key: key || null, value, headers: headersOf(headers) } });
     navigate(`#${path}`);
   };
   const command = () => ({
@@ -47,11 +48,11 @@ export function CreateSchedule({ onClose }: { onClose(): void }) {
     args: [name],
     flags: {
       ...(kind === "Cron" ? { cron, "time-zone": timeZone } : { every: `${everyMs}ms` }),
-      ...{ topic, key, value, header: pairsOf(headers).map((pair) => pair.join("=")) },
+      ...{ topic, key, value, header: headersOf(headers).map((pair) => pair.join("=")) },
     },
   });
   return (
-    <FormDialog title="Create schedule" submitLabel="Create" command={command} onSubmit={create} onClose={onClose}>
+    <FormDialog title="Create schedule" submitLabel="Create" command={command} onSubmit={create}>
       <div class="fields">
         <TextField label="Name" required {...bind("name")} />
         <TextField label="Topic" required {...bind("topic")} />

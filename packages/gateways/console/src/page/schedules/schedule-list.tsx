@@ -43,7 +43,7 @@ export function ScheduleList() {
         <CopyCli command={() => ({ path: "schedule list" })} />
         <Permitted needs={[["write", "topic"]]}>
           <DialogButton label="Create schedule" class="primary">
-            {(close) => <CreateSchedule onClose={close} />}
+            <CreateSchedule />
           </DialogButton>
         </Permitted>
       </PageHeader>

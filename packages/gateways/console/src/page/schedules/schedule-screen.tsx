@@ -9,7 +9,7 @@ import { pollMs, useResource } from "../api/use-resource.ts";
 import { Permitted } from "../shell/permitted.tsx";
 import { navigate } from "../shell/router.ts";
 import { preview, visible } from "../text/fields.ts";
-import { count } from "../text/format.ts";
+import { count, exactDuration } from "../text/format.ts";
 import { CopyCli } from "../ui/copy-cli.tsx";
 import { DialogButton, FormDialog } from "../ui/dialog.tsx";
 import { Card, Figures, PageHeader, TopicLinks } from "../ui/page.tsx";
@@ -18,7 +18,7 @@ import { Empty, Loaded, Notice, ProblemNotice } from "../ui/states.tsx";
 import { column, Table } from "../ui/table.tsx";
 import { RelativeTime, Time } from "../ui/time.tsx";
 import { showToast } from "../ui/toast.tsx";
-import { exactDuration, StateBadge, TickTime, TimeIn, Timing } from "./status.tsx";
+import { StateBadge, TickTime, TimeIn, Timing } from "./status.tsx";
 
 const tickColumns = (zone: string | undefined) => [
   column<number>("Time", (ms) => <TimeIn ms={ms} zone={zone} />),
@@ -53,7 +53,9 @@ export function ScheduleScreen({ name }: { name: string }) {
             ) : (
               button("Pause", () => request("POST", `${path}/pause`))
             )}
-            <DialogButton label="Delete">{(close) => <DeleteSchedule name={name} onClose={close} />}</DialogButton>
+            <DialogButton label="Delete">
+              <DeleteSchedule name={name} />
+            </DialogButton>
           </>
         )}
       </PageHeader>
@@ -138,7 +140,7 @@ function fieldText(field: Field): ComponentChildren {
   return <code>{preview(field)}</code>;
 }
 
-function DeleteSchedule({ name, onClose }: { name: string; onClose(): void }) {
+function DeleteSchedule({ name }: { name: string }) {
   const remove = async () => {
     await request("DELETE", url`/schedules/${name}`);
     showToast(`Deleted schedule ${name}`);
@@ -151,7 +153,6 @@ function DeleteSchedule({ name, onClose }: { name: string; onClose(): void }) {
       isDestructive
       command={() => ({ path: "schedule remove", args: [name], flags: { yes: true } })}
       onSubmit={remove}
-      onClose={onClose}
     >
       <p>Its records stay in their topic. A service that upserts it at startup creates it again.</p>
     </FormDialog>

@@ -1,18 +1,11 @@
 // The parts of a schedule that its row and its screen share.
 
 import type { ScheduleRow } from "@varve/rest-api";
+import { exactDuration } from "../text/format.ts";
 import { Badge } from "../ui/page.tsx";
 import { RelativeTime, Time } from "../ui/time.tsx";
 
 const tones = { active: "good", paused: "info", blocked: "bad", finished: "plain" } as const;
-
-const units = Object.entries({ d: 86_400_000, h: 3_600_000, min: 60_000, s: 1_000 });
-
-/** Formats a duration in the largest unit that divides it exactly. */
-export function exactDuration(ms: number): string {
-  const [unit, size] = units.find(([, unitMs]) => ms % unitMs === 0) ?? ["ms", 1];
-  return `${ms / size} ${unit}`;
-}
 
 export function StateBadge({ schedule: { state, problem } }: { schedule: ScheduleRow }) {
   return (

@@ -48,7 +48,7 @@ const matches = ["Name", "Prefix", "All"] as const;
  * The dialog that creates ACLs. With `replaced`, it creates the new ACLs first and then deletes that one, so that
  * access has no gap.
  */
-export function AclDialog({ replaced, onClose }: { replaced?: AclRow; onClose(): void }) {
+export function AclDialog({ replaced }: { replaced?: AclRow }) {
   const isNamed = replaced !== undefined && replaced.resourceType !== "cluster" && replaced.resourceName !== "*";
   const initial = {
     user: replaced ? userOf(replaced) : "",
@@ -105,7 +105,6 @@ export function AclDialog({ replaced, onClose }: { replaced?: AclRow; onClose():
       isDisabled={acls.length === 0}
       command={command}
       onSubmit={save}
-      onClose={onClose}
     >
       {replaced?.problem && <Notice tone="warn">{sentence(replaced.problem)}</Notice>}
       <div class="fields">
@@ -158,7 +157,7 @@ export function AclDialog({ replaced, onClose }: { replaced?: AclRow; onClose():
   );
 }
 
-export function DeleteAcl({ acl, onClose }: { acl: AclRow; onClose(): void }) {
+export function DeleteAcl({ acl }: { acl: AclRow }) {
   const isRisky = mayLockOut(currentSession.value!, [], [acl]);
   return (
     <FormDialog
@@ -167,7 +166,6 @@ export function DeleteAcl({ acl, onClose }: { acl: AclRow; onClose(): void }) {
       isDestructive
       command={() => deleteCommand(acl)}
       onSubmit={() => deleteAcl(acl).then(() => showToast("Deleted the ACL"))}
-      onClose={onClose}
     >
       <code class="command">{aclText(acl)}</code>
       <p>The change applies at once, also to clients that are connected.</p>

@@ -3,12 +3,12 @@
 import type { AclRow } from "@varve/rest-api";
 import { useRoute } from "../shell/router.ts";
 import { sentence } from "../text/format.ts";
+import { useDialog } from "../ui/dialog.tsx";
 import { Badge } from "../ui/page.tsx";
 import { actionColumn, RowAction } from "../ui/row-action.tsx";
 import { SearchList } from "../ui/search-list.tsx";
 import { Notice } from "../ui/states.tsx";
 import { column } from "../ui/table.tsx";
-import { useDialog } from "../ui/use-dialog.ts";
 import { AclDialog, DeleteAcl } from "./acl-dialogs.tsx";
 import { aclText, typeNames, userOf } from "./acl-text.ts";
 import { ListActions } from "./list-actions.tsx";
@@ -53,18 +53,8 @@ export function AclList() {
   const { user } = useRoute().query;
   const actions = actionColumn<AclRow>((acl) => (
     <>
-      <RowAction
-        label="Change"
-        subject={aclText(acl)}
-        need={need}
-        onClick={() => show((close) => <AclDialog replaced={acl} onClose={close} />)}
-      />
-      <RowAction
-        label="Delete"
-        subject={aclText(acl)}
-        need={need}
-        onClick={() => show((close) => <DeleteAcl acl={acl} onClose={close} />)}
-      />
+      <RowAction label="Change" subject={aclText(acl)} need={need} onClick={() => show(<AclDialog replaced={acl} />)} />
+      <RowAction label="Delete" subject={aclText(acl)} need={need} onClick={() => show(<DeleteAcl acl={acl} />)} />
     </>
   ));
   return (
@@ -81,12 +71,7 @@ export function AclList() {
         query={{ user }}
         emptyHint="An ACL allows or denies a user an operation. Super users need none."
       >
-        <ListActions
-          listing="acl list"
-          label="Create ACL"
-          need={need}
-          onClick={() => show((close) => <AclDialog onClose={close} />)}
-        />
+        <ListActions listing="acl list" label="Create ACL" need={need} onClick={() => show(<AclDialog />)} />
       </SearchList>
       {dialog}
     </>

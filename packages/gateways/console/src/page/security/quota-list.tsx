@@ -8,13 +8,12 @@ import { byteRateText, parseByteRate } from "../text/byte-rate.ts";
 import type { Command } from "../text/cli.ts";
 import { bytes, count } from "../text/format.ts";
 import { optionalNumber, TextField, useFields } from "../ui/controls.tsx";
-import { FormDialog } from "../ui/dialog.tsx";
+import { FormDialog, useDialog } from "../ui/dialog.tsx";
 import { actionColumn, RowAction } from "../ui/row-action.tsx";
 import { SearchList } from "../ui/search-list.tsx";
 import { Notice } from "../ui/states.tsx";
 import { column, numberColumn } from "../ui/table.tsx";
 import { showToast } from "../ui/toast.tsx";
-import { useDialog } from "../ui/use-dialog.ts";
 import { ListActions } from "./list-actions.tsx";
 import { strictly } from "./own-access.ts";
 
@@ -45,13 +44,13 @@ export function QuotaList() {
         label="Change"
         subject={nameOf(quota)}
         need={need}
-        onClick={() => show((close) => <QuotaDialog quota={quota} onClose={close} />)}
+        onClick={() => show(<QuotaDialog quota={quota} />)}
       />
       <RowAction
         label="Delete"
         subject={nameOf(quota)}
         need={need}
-        onClick={() => show((close) => <DeleteQuota quota={quota} onClose={close} />)}
+        onClick={() => show(<DeleteQuota quota={quota} />)}
       />
     </>
   ));
@@ -62,12 +61,7 @@ export function QuotaList() {
         columns={[...columns, actions]}
         emptyHint="A quota limits the bytes per second, or the connections, of a user or a Kafka client id."
       >
-        <ListActions
-          listing="quota list"
-          label="Set quota"
-          need={need}
-          onClick={() => show((close) => <QuotaDialog onClose={close} />)}
-        />
+        <ListActions listing="quota list" label="Set quota" need={need} onClick={() => show(<QuotaDialog />)} />
       </SearchList>
       {dialog}
     </>
@@ -91,7 +85,7 @@ function commandFor(path: string, { user, clientId }: Owner, flags: Command["fla
  * The dialog that edits `quota`, where an emptied field removes a limit. Without `quota`, it sets only the limits
  * that are filled in.
  */
-function QuotaDialog({ quota, onClose }: { quota?: QuotaRow; onClose(): void }) {
+function QuotaDialog({ quota }: { quota?: QuotaRow }) {
   const { user: ownUser, isSuperUser, accessControl } = currentSession.value!;
   const [fields, bind] = useFields({
     user: "",
@@ -138,7 +132,6 @@ function QuotaDialog({ quota, onClose }: { quota?: QuotaRow; onClose(): void }) 
       submitLabel="Save"
       command={command}
       onSubmit={save}
-      onClose={onClose}
     >
       {quota === undefined && (
         <div class="fields">
@@ -171,7 +164,7 @@ function QuotaDialog({ quota, onClose }: { quota?: QuotaRow; onClose(): void }) 
   );
 }
 
-function DeleteQuota({ quota, onClose }: { quota: QuotaRow; onClose(): void }) {
+function DeleteQuota({ quota }: { quota: QuotaRow }) {
   const remove = async () => {
     await request("DELETE", withQuery("/quotas", { user: quota.user, clientId: quota.clientId ?? undefined }));
     showToast(`Deleted ${nameOf(quota)}`);
@@ -183,7 +176,6 @@ function DeleteQuota({ quota, onClose }: { quota: QuotaRow; onClose(): void }) {
       isDestructive
       command={() => commandFor("quota remove", quota, {})}
       onSubmit={remove}
-      onClose={onClose}
     >
       <p>Its limits end at once. A default quota applies instead, if there is one.</p>
     </FormDialog>

@@ -1,19 +1,17 @@
 // Lists, creates and deletes users, and sets passwords. A password leaves the page only in a request's body.
 
 import type { UserRow } from "@varve/rest-api";
-import { useState } from "preact/hooks";
 import { needsLogin, request } from "../api/request.ts";
 import { url, withQuery } from "../api/url.ts";
 import { currentSession } from "../shell/permissions.ts";
 import { TextField, useFields } from "../ui/controls.tsx";
-import { FormDialog } from "../ui/dialog.tsx";
+import { FormDialog, useDialog } from "../ui/dialog.tsx";
 import { Badge } from "../ui/page.tsx";
 import { actionColumn, RowAction } from "../ui/row-action.tsx";
 import { SearchList } from "../ui/search-list.tsx";
 import { Notice } from "../ui/states.tsx";
 import { column } from "../ui/table.tsx";
 import { showToast } from "../ui/toast.tsx";
-import { useDialog } from "../ui/use-dialog.ts";
 import { ListActions } from "./list-actions.tsx";
 import { strictly } from "./own-access.ts";
 
@@ -48,14 +46,9 @@ export function UserList() {
         label="Set password"
         subject={`of ${user.name}`}
         need={need}
-        onClick={() => show((close) => <PasswordDialog existing={user.name} onClose={close} />)}
+        onClick={() => show(<PasswordDialog existing={user.name} />)}
       />
-      <RowAction
-        label="Delete"
-        subject={user.name}
-        need={need}
-        onClick={() => show((close) => <DeleteUser user={user} onClose={close} />)}
-      />
+      <RowAction label="Delete" subject={user.name} need={need} onClick={() => show(<DeleteUser user={user} />)} />
     </>
   ));
   return (
@@ -65,12 +58,7 @@ export function UserList() {
         columns={[...columns, actions]}
         emptyHint="Users who log in with a certificate or a token need no entry here."
       >
-        <ListActions
-          listing="user list"
-          label="Create user"
-          need={need}
-          onClick={() => show((close) => <PasswordDialog onClose={close} />)}
-        />
+        <ListActions listing="user list" label="Create user" need={need} onClick={() => show(<PasswordDialog />)} />
       </SearchList>
       {dialog}
     </>
@@ -81,7 +69,7 @@ export function UserList() {
  * The dialog that creates a user, or changes the password of an `existing` one. The equivalent CLI command prompts
  * for the password.
  */
-function PasswordDialog({ existing, onClose }: { existing?: string; onClose(): void }) {
+function PasswordDialog({ existing }: { existing?: string }) {
   const [{ typed, password, repeated }, bind] = useFields({ typed: "", password: "", repeated: "" });
   const name = existing ?? typed.trim();
   const isNew = existing === undefined;
@@ -101,7 +89,6 @@ function PasswordDialog({ existing, onClose }: { existing?: string; onClose(): v
       submitLabel={isNew ? "Create" : "Set password"}
       command={() => ({ path: isNew ? "user add" : "user passwd", args: [name] })}
       onSubmit={save}
-      onClose={onClose}
     >
       {isNew ? (
         <TextField label="Name" required hint="ACLs decide what the user may do." {...bind("typed")} />
@@ -119,8 +106,7 @@ function PasswordDialog({ existing, onClose }: { existing?: string; onClose(): v
   );
 }
 
-function DeleteUser({ user: { name, isSuperUser }, onClose }: { user: UserRow; onClose(): void }) {
-  const [typed, setTyped] = useState("");
+function DeleteUser({ user: { name, isSuperUser } }: { user: UserRow }) {
   const remove = async () => {
     await request("DELETE", withQuery("/users", { name }));
     showToast(`Deleted user ${name}`);
@@ -130,10 +116,9 @@ function DeleteUser({ user: { name, isSuperUser }, onClose }: { user: UserRow; o
       title={`Delete user ${name}?`}
       submitLabel="Delete user"
       isDestructive
-      isDisabled={typed.trim() !== name.trim()}
+      confirmation={{ noun: "name", text: name }}
       command={() => ({ path: "user remove", args: [name], flags: { yes: true } })}
       onSubmit={remove}
-      onClose={onClose}
     >
       <p>Its clients are disconnected. Its ACLs and quota remain, and apply to a new user of the same name.</p>
       {isOwn(name) ? (
@@ -143,7 +128,6 @@ function DeleteUser({ user: { name, isSuperUser }, onClose }: { user: UserRow; o
       ) : (
         isSuperUser && <Notice tone="warn">This is a super user. Make sure that another administrator remains.</Notice>
       )}
-      <TextField label="Type the name to confirm" value={typed} onChange={setTyped} />
     </FormDialog>
   );
 }

@@ -1,7 +1,7 @@
 // The global keyboard shortcuts, and the dialog that lists them.
 
-import { useEffect, useState } from "preact/hooks";
-import { Dialog } from "../ui/dialog.tsx";
+import { useEffect } from "preact/hooks";
+import { Dialog, useDialog } from "../ui/dialog.tsx";
 import { navigate } from "./router.ts";
 import { sections } from "./sections.tsx";
 
@@ -13,8 +13,23 @@ const shortcuts = [
   { keys: ["?"], effect: "Show this list" },
 ];
 
+const list = (
+  <Dialog title="Keyboard shortcuts">
+    <div class="stack tight">
+      {shortcuts.map(({ keys, effect }) => (
+        <div key={effect} class="row">
+          <span class="grow">{effect}</span>
+          {keys.map((key, at) => (
+            <kbd key={at}>{key}</kbd>
+          ))}
+        </div>
+      ))}
+    </div>
+  </Dialog>
+);
+
 export function Shortcuts() {
-  const [isOpen, setOpen] = useState(false);
+  const { dialog, show } = useDialog();
   useEffect(() => {
     let follows = "";
     const onKey = (event: KeyboardEvent) => {
@@ -23,7 +38,7 @@ export function Shortcuts() {
       const section = follows === "g" ? sections.find(({ key }) => key === event.key) : undefined;
       follows = section === undefined ? event.key : "";
       if (section !== undefined) navigate(`#/${section.path}`);
-      else if (event.key === "?") setOpen(true);
+      else if (event.key === "?") show(list);
       else if (event.key === "/") document.querySelector<HTMLElement>("input[type=search]")?.focus();
       else return;
       event.preventDefault();
@@ -33,23 +48,10 @@ export function Shortcuts() {
   }, []);
   return (
     <>
-      <button type="button" class="link" onClick={() => setOpen(true)}>
+      <button type="button" class="link" onClick={() => show(list)}>
         Shortcuts
       </button>
-      {isOpen && (
-        <Dialog title="Keyboard shortcuts" onClose={() => setOpen(false)}>
-          <div class="stack tight">
-            {shortcuts.map(({ keys, effect }) => (
-              <div key={effect} class="row">
-                <span class="grow">{effect}</span>
-                {keys.map((key, at) => (
-                  <kbd key={at}>{key}</kbd>
-                ))}
-              </div>
-            ))}
-          </div>
-        </Dialog>
-      )}
+      {dialog}
     </>
   );
 }

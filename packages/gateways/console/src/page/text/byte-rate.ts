@@ -1,5 +1,7 @@
 // Reads and writes the byte rates in forms, without rounding.
 
+import { parseSize } from "@varve/model/units";
+
 const units = { GB: 1e9, GiB: 2 ** 30, MB: 1e6, MiB: 2 ** 20, kB: 1e3, KiB: 2 ** 10, B: 1 };
 
 /**
@@ -9,9 +11,7 @@ const units = { GB: 1e9, GiB: 2 ** 30, MB: 1e6, MiB: 2 ** 20, kB: 1e3, KiB: 2 **
  */
 export function parseByteRate(label: string, text: string): number | null {
   if (text.trim() === "") return null;
-  const [, amount, name] = /^(\d+(?:\.\d+)?) *([a-z]+)(?:\/s)?$/.exec(text.trim().toLowerCase()) ?? [];
-  const [, size = 0] = Object.entries(units).find(([unit]) => unit.toLowerCase() === name) ?? [];
-  const rate = Math.round(Number(amount) * size);
+  const rate = parseSize(text.trim().replace(/\/s$/, "")) ?? 0;
   if (Number.isSafeInteger(rate) && rate >= 1) return rate;
   throw new Error(`${label} takes a size with its unit, such as 10MB, or nothing for no limit`);
 }

@@ -1,5 +1,7 @@
 // Formats numbers, sizes, durations and times. An unknown figure is a dash.
 
+import { parseDuration as durationMsOf } from "@varve/model/units";
+
 const whole = new Intl.NumberFormat("en-US", { maximumFractionDigits: 0 });
 const short = new Intl.NumberFormat("en-US", { notation: "compact", maximumFractionDigits: 1 });
 
@@ -38,14 +40,17 @@ export function duration(ms: Figure): string {
   return `${Number((ms / size).toFixed(ms < 10 * size ? 1 : 0))} ${unit}`;
 }
 
+/** Formats a duration in the largest unit that divides it exactly. */
+export function exactDuration(ms: number): string {
+  const [unit, size] = units.find(([, unitMs]) => ms % unitMs === 0) ?? ["ms", 1];
+  return `${ms / size} ${unit}`;
+}
+
 /** Reads `90s`, `1h30m` or `2 d`. @throws if the text is no such duration. */
 export function parseDuration(name: string, text: string): number {
-  const part = /\s*(\d+(?:\.\d+)?)\s*(ms|s|min|m|h|d|w)\s*/gy;
-  const sizes: Record<string, number> = { ...Object.fromEntries(units), ms: 1, m: 60_000, w: 604_800_000 };
-  const parts = [...text.matchAll(part)];
-  if (text === "" || parts.map(([whole]) => whole).join("") !== text)
-    throw new Error(`${name} must be a duration with a unit, such as 30s, 10m or 2h, not ${JSON.stringify(text)}`);
-  return Math.round(parts.reduce((sum, [, amount, unit]) => sum + Number(amount) * sizes[unit!]!, 0));
+  const ms = durationMsOf(text.trim());
+  if (ms !== undefined) return ms;
+  throw new Error(`${name} must be a duration with a unit, such as 30s, 10m or 2h, not ${JSON.stringify(text)}`);
 }
 
 /** Formats a time relative to now, as in "in 2 h" or "5 min ago". */

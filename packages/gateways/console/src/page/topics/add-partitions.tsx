@@ -11,7 +11,7 @@ import { FormDialog } from "../ui/dialog.tsx";
 import { Notes, Notice, ProblemNotice } from "../ui/states.tsx";
 import { showToast } from "../ui/toast.tsx";
 
-export function AddPartitions({ topic, onClose }: { topic: Topic; onClose(): void }) {
+export function AddPartitions({ topic }: { topic: Topic }) {
   const current = topic.partitions.length;
   const [total, setTotal] = useState(String(current + 1));
   const added = Number(total) - current;
@@ -36,7 +36,6 @@ export function AddPartitions({ topic, onClose }: { topic: Topic; onClose(): voi
       isDisabled={!(added > 0) || isChecking}
       isDestructive={warnings.length > 0}
       onSubmit={add}
-      onClose={onClose}
     >
       <TextField
         label="New total"

@@ -6,7 +6,7 @@ import { navigate } from "../shell/router.ts";
 import { optionalNumber, pairsOf, TextField, useFields } from "../ui/controls.tsx";
 import { FormDialog } from "../ui/dialog.tsx";
 
-export function CreateTopic({ onClose }: { onClose(): void }) {
+export function CreateTopic() {
   const [{ name: typed, partitions, replicas, settings }, bind] = useFields({
     name: "",
     partitions: "",
@@ -30,7 +30,7 @@ export function CreateTopic({ onClose }: { onClose(): void }) {
     flags: { partitions, "replication-factor": replicas, config: pairsOf(settings).map((pair) => pair.join("=")) },
   });
   return (
-    <FormDialog title="Create topic" submitLabel="Create" command={command} onSubmit={create} onClose={onClose}>
+    <FormDialog title="Create topic" submitLabel="Create" command={command} onSubmit={create}>
       <TextField label="Name" required hint="Letters, digits, dots, dashes and underscores." {...bind("name")} />
       <div class="fields">
         <TextField label="Partitions" type="number" placeholder="Cluster default" {...bind("partitions")} />

@@ -1,7 +1,6 @@
 // The dialog that previews a deletion of records, and then deletes exactly the previewed ones.
 
 import type { DeletedRecords, Topic } from "@varve/rest-api";
-import { useState } from "preact/hooks";
 import { preview, request } from "../api/request.ts";
 import { url } from "../api/url.ts";
 import { usePlan } from "../api/use-plan.ts";
@@ -24,9 +23,8 @@ const columns = [
   numberColumn<Deletion>("Kept", (one) => one.endOffset - one.offset),
 ];
 
-export function DeleteRecords({ topic, onClose }: { topic: Topic; onClose(): void }) {
+export function DeleteRecords({ topic }: { topic: Topic }) {
   const [fields, bind] = useFields({ before: "", partition: "" });
-  const [typed, setTyped] = useState("");
   const path = url`/topics/${topic.name}/delete-records`;
   const asked = {
     before: withZone(fields.before.trim()),
@@ -51,9 +49,9 @@ export function DeleteRecords({ topic, onClose }: { topic: Topic; onClose(): voi
       title={`Delete records of ${topic.name}`}
       submitLabel={deletions ? `Delete ${plural(total, "record")}` : "Preview"}
       isDestructive={deletions !== undefined}
-      isDisabled={deletions !== undefined && (total === 0 || typed.trim() !== topic.name)}
+      isDisabled={deletions?.length === 0}
+      confirmation={total > 0 && { noun: "topic's name", text: topic.name }}
       onSubmit={submit}
-      onClose={onClose}
     >
       <div class="fields">
         <TextField label="Before" required placeholder="-7d" hint={positionHint()} {...bind("before")} />
@@ -73,7 +71,6 @@ export function DeleteRecords({ topic, onClose }: { topic: Topic; onClose(): voi
           Groups skip the records that they have not read, and queues lose their unfinished jobs. This cannot be undone.
         </Notice>
       )}
-      {total > 0 && <TextField label="Type the topic's name to confirm" value={typed} onChange={setTyped} />}
     </FormDialog>
   );
 }

@@ -40,12 +40,12 @@ export function Partitions({ topic }: { topic: Topic }) {
           <>
             <Permitted needs={[["delete", "topic", name]]}>
               <DialogButton label="Delete records">
-                {(close) => <DeleteRecords topic={topic} onClose={close} />}
+                <DeleteRecords topic={topic} />
               </DialogButton>
             </Permitted>
             <Permitted needs={[["alter", "topic", name]]}>
               <DialogButton label="Add partitions">
-                {(close) => <AddPartitions topic={topic} onClose={close} />}
+                <AddPartitions topic={topic} />
               </DialogButton>
             </Permitted>
           </>

@@ -93,7 +93,7 @@ export function TopicList() {
           ]}
         >
           <DialogButton label="Create topic" class="primary">
-            {(close) => <CreateTopic onClose={close} />}
+            <CreateTopic />
           </DialogButton>
         </Permitted>
       </PageHeader>

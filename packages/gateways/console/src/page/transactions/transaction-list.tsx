@@ -7,13 +7,12 @@ import { setQuery, useRoute } from "../shell/router.ts";
 import { duration, plural } from "../text/format.ts";
 import { Segmented } from "../ui/controls.tsx";
 import { CopyCli } from "../ui/copy-cli.tsx";
-import { FormDialog } from "../ui/dialog.tsx";
+import { FormDialog, useDialog } from "../ui/dialog.tsx";
 import { Badge, PageHeader, type Tone } from "../ui/page.tsx";
 import { actionColumn, RowAction } from "../ui/row-action.tsx";
 import { SearchList } from "../ui/search-list.tsx";
 import { column } from "../ui/table.tsx";
 import { showToast } from "../ui/toast.tsx";
-import { useDialog } from "../ui/use-dialog.ts";
 
 const states: Readonly<Record<TransactionRow["state"], readonly [label: string, tone: Tone]>> = {
   Empty: ["Idle", "plain"],
@@ -61,7 +60,7 @@ export function TransactionList() {
               ["alter", "cluster"],
             ],
           }}
-          onClick={() => show((close) => <AbortDialog id={id} onClose={close} />)}
+          onClick={() => show(<AbortDialog id={id} />)}
         />
       ),
   );
@@ -110,7 +109,7 @@ function Partitions({ partitions }: { partitions: NonNullable<TransactionRow["pa
   );
 }
 
-function AbortDialog({ id, onClose }: { id: string; onClose(): void }) {
+function AbortDialog({ id }: { id: string }) {
   const abort = async () => {
     const { aborted } = await request<{ aborted: boolean }>("POST", url`/transactions/${id}/abort`);
     showToast(aborted ? `Aborted the transaction of ${id}` : "The transaction had already ended");
@@ -122,7 +121,6 @@ function AbortDialog({ id, onClose }: { id: string; onClose(): void }) {
       isDestructive
       command={() => ({ path: "txn abort", args: [id], flags: { yes: true } })}
       onSubmit={abort}
-      onClose={onClose}
     >
       <p>
         This aborts whichever transaction the id has open now, as a timeout would. Its records and offsets are

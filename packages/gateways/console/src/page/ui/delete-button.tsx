@@ -1,11 +1,9 @@
 // Deletes a topic, group or queue after the user has typed its name.
 
-import { useState } from "preact/hooks";
 import { request } from "../api/request.ts";
 import { url } from "../api/url.ts";
 import { Permitted } from "../shell/permitted.tsx";
 import { navigate } from "../shell/router.ts";
-import { TextField } from "./controls.tsx";
 import { DialogButton, FormDialog } from "./dialog.tsx";
 import { showToast } from "./toast.tsx";
 
@@ -19,13 +17,14 @@ interface DeleteProps {
 export function DeleteButton(props: DeleteProps) {
   return (
     <Permitted needs={[["delete", props.kind === "topic" ? "topic" : "group", props.name]]}>
-      <DialogButton label="Delete">{(close) => <DeleteDialog {...props} onClose={close} />}</DialogButton>
+      <DialogButton label="Delete">
+        <DeleteDialog {...props} />
+      </DialogButton>
     </Permitted>
   );
 }
 
-function DeleteDialog({ kind, name, effect, onClose }: DeleteProps & { onClose(): void }) {
-  const [typed, setTyped] = useState("");
+function DeleteDialog({ kind, name, effect }: DeleteProps) {
   const remove = async () => {
     await request("DELETE", url`/${kind}s/${name}`);
     showToast(`Deleted ${kind} ${name}`);
@@ -36,13 +35,11 @@ function DeleteDialog({ kind, name, effect, onClose }: DeleteProps & { onClose()
       title={`Delete ${kind} ${name}?`}
       submitLabel={`Delete ${kind}`}
       isDestructive
-      isDisabled={typed.trim() !== name.trim()}
+      confirmation={{ noun: "name", text: name }}
       command={() => ({ path: `${kind} remove`, args: [name], flags: { yes: true } })}
       onSubmit={remove}
-      onClose={onClose}
     >
       <p>{effect} This cannot be undone.</p>
-      <TextField label="Type the name to confirm" value={typed} onChange={setTyped} />
     </FormDialog>
   );
 }

@@ -1,20 +1,23 @@
 // Modal dialogs. The browser traps the focus in them, and closes them on Escape.
 
-import type { ComponentChildren } from "preact";
-import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { type ComponentChildren, createContext } from "preact";
+import { useContext, useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useAction } from "../api/use-action.ts";
 import type { Command } from "../text/cli.ts";
-import { Form } from "./controls.tsx";
+import { Form, TextField } from "./controls.tsx";
 import { CopyCli } from "./copy-cli.tsx";
 import { ProblemNotice } from "./states.tsx";
+
+/** Closes the dialog that `useDialog` or a `DialogButton` shows. */
+const Close = createContext(() => {});
 
 interface DialogProps {
   readonly title: string;
   readonly children: ComponentChildren;
-  onClose(): void;
 }
 
-export function Dialog({ title, children, onClose }: DialogProps) {
+export function Dialog({ title, children }: DialogProps) {
+  const onClose = useContext(Close);
   const dialog = useRef<HTMLDialogElement>(null);
   const titleId = useId();
   useLayoutEffect(() => {
@@ -40,6 +43,8 @@ interface FormDialogProps extends DialogProps {
   readonly closeLabel?: string;
   readonly isDestructive?: boolean;
   readonly isDisabled?: boolean;
+  /** The field that the user must fill with `text` first. */
+  readonly confirmation?: { readonly noun: string; readonly text: string } | false;
   /** The same change on the command line, if there is a command for it. */
   readonly command?: (() => Command | readonly Command[]) | undefined;
   /**
@@ -52,22 +57,27 @@ interface FormDialogProps extends DialogProps {
 export function FormDialog({
   title,
   children,
-  onClose,
   submitLabel,
   closeLabel = "Cancel",
   isDestructive,
   isDisabled,
+  confirmation,
   command,
   onSubmit,
 }: FormDialogProps) {
+  const onClose = useContext(Close);
+  const [typed, setTyped] = useState("");
   const action = useAction();
   const submit = async () => {
     if ((await onSubmit()) !== "stay") onClose();
   };
   return (
-    <Dialog title={title} onClose={onClose}>
+    <Dialog title={title}>
       <Form class="stack" onSubmit={() => action.run(submit)}>
         {children}
+        {confirmation && (
+          <TextField label={`Type the ${confirmation.noun} to confirm`} value={typed} onChange={setTyped} />
+        )}
         <ProblemNotice problem={action.problem} />
         <div class="row actions">
           <button type="button" onClick={onClose}>
@@ -76,7 +86,7 @@ export function FormDialog({
           <button
             type="submit"
             class={isDestructive ? "danger" : "primary"}
-            disabled={isDisabled}
+            disabled={isDisabled || (!!confirmation && typed.trim() !== confirmation.text.trim())}
             aria-busy={action.isBusy}
           >
             {submitLabel}
@@ -88,12 +98,20 @@ export function FormDialog({
   );
 }
 
+export type ShowDialog = (dialog: ComponentChildren) => void;
+
+/** Holds an open dialog. A list holds it outside its rows, so that a refresh cannot point it at another row. */
+export function useDialog(): { dialog: ComponentChildren; show: ShowDialog } {
+  const [shown, show] = useState<ComponentChildren>();
+  return { dialog: shown && <Close.Provider value={() => show(undefined)}>{shown}</Close.Provider>, show };
+}
+
 /** A button, and the dialog that it opens. */
 export function DialogButton(props: {
   label: string;
   class?: string;
   isDisabled?: boolean;
-  children(close: () => void): ComponentChildren;
+  children: ComponentChildren;
 }) {
   const [isOpen, setOpen] = useState(false);
   return (
@@ -101,7 +119,7 @@ export function DialogButton(props: {
       <button type="button" class={props.class} disabled={props.isDisabled} onClick={() => setOpen(true)}>
         {props.label}
       </button>
-      {isOpen && props.children(() => setOpen(false))}
+      {isOpen && <Close.Provider value={() => setOpen(false)}>{props.children}</Close.Provider>}
     </>
   );
 }

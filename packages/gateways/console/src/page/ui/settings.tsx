@@ -38,7 +38,7 @@ export function Settings({ kind, name }: Owner) {
     column<Setting>("Action", (setting) => (
       <Permitted needs={[["alter-configs", kind === "topic" ? kind : "group", name]]}>
         <DialogButton label="Edit" class="link">
-          {(close) => <EditSetting kind={kind} name={name} setting={setting} onClose={close} />}
+          <EditSetting kind={kind} name={name} setting={setting} />
         </DialogButton>
       </Permitted>
     )),
@@ -59,7 +59,7 @@ function Value({ raw, words }: { raw?: string; words?: string }) {
   );
 }
 
-function EditSetting({ kind, name, setting, onClose }: Owner & { setting: Setting; onClose(): void }) {
+function EditSetting({ kind, name, setting }: Owner & { setting: Setting }) {
   const { key, about, defaultValue } = setting;
   const { raw, words } = describeValue({ key, value: defaultValue, isSet: false });
   const [typed, setTyped] = useState(setting.isSet ? setting.value : "");
@@ -75,7 +75,6 @@ function EditSetting({ kind, name, setting, onClose }: Owner & { setting: Settin
       submitLabel="Save"
       command={() => ({ path: kind === "topic" ? "topic alter" : "queue config", args: [name], flags })}
       onSubmit={save}
-      onClose={onClose}
     >
       <p>{about}</p>
       <TextField

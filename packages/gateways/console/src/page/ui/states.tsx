@@ -1,15 +1,15 @@
 // The loading, empty, denied and error states.
 
 import type { ComponentChildren } from "preact";
-import { isTransient, type Problem } from "../api/request.ts";
+import { isTransient, type Problem, reloadAll } from "../api/request.ts";
 import type { Resource } from "../api/use-resource.ts";
 import { sentence } from "../text/format.ts";
 import { Prose } from "./prose.tsx";
 
 /** Renders a resource's data, or the reason that there is none. */
 export function Loaded<T>({ resource, children }: { resource: Resource<T>; children(data: T): ComponentChildren }) {
-  const { data, problem, reload } = resource;
-  if (data === undefined) return problem === undefined ? <Loading /> : <Failed problem={problem} onRetry={reload} />;
+  const { data, problem } = resource;
+  if (data === undefined) return problem === undefined ? <Loading /> : <Failed problem={problem} />;
   return (
     <>
       {/* The banner already reports a node that does not respond. */}
@@ -46,7 +46,7 @@ const titles: Readonly<Record<number, string>> = {
   404: "Not found",
 };
 
-export function Failed({ problem, onRetry }: { problem: Problem; onRetry(): void }) {
+export function Failed({ problem }: { problem: Problem }) {
   return (
     <div class="state" role="alert">
       <strong>{titles[problem.status] ?? "The request failed"}</strong>
@@ -56,7 +56,7 @@ export function Failed({ problem, onRetry }: { problem: Problem; onRetry(): void
       <code class="badge">{problem.code}</code>
       {isTransient(problem) && <span>Retrying…</span>}
       {!isTransient(problem) && problem.status !== 400 && (
-        <button type="button" onClick={onRetry}>
+        <button type="button" onClick={reloadAll}>
           Try again
         </button>
       )}
