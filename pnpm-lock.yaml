@@ -942,6 +942,9 @@ importers:
       '@varve/client':
         specifier: workspace:*
         version: link:../../client
+      '@varve/coordinators':
+        specifier: workspace:*
+        version: link:../../cluster/coordinators
       '@varve/local-cluster':
         specifier: workspace:*
         version: link:../../tools/local-cluster

@@ -168,8 +168,8 @@ export const packageRules: Readonly<Record<string, PackageRule>> = {
   "rest-api": { directory: "gateways/rest-api", job: "the REST API's schemas and their types", mayImport: ["model"] },
   console: {
     directory: "gateways/console",
-    job: "the web console, which knows only the REST API",
-    mayImport: ["rest-api"],
+    job: "the web console, which knows only the REST API and the parsers that it shares with the CLI",
+    mayImport: ["model", "rest-api"],
   },
   gateway: {
     directory: "gateways/core",

@@ -60,18 +60,18 @@ export async function runReplay<T extends TopicRef>(
   const spec = untypedSpec(given);
   const failure = new AbortController();
   const signal = options.signal === undefined ? failure.signal : anySignal([failure.signal, options.signal]);
-  // The target keeps `signal`, and all else also ends at a stop.
+  // `stop` ends reading and pacing. The target gets only `signal`, so that its writes finish.
   const identified = await identifyReplay({ varve, signal, onWait: options.onWait }, spec, options);
   const replay = { ...identified, signal: options.stop === undefined ? signal : anySignal([signal, options.stop]) };
   const { ports, statePath, filter, target } = replay;
-  let held: DiskLock | undefined;
-  await using _unlock = { [Symbol.asyncDispose]: async () => held?.release() };
+  let stateLock: DiskLock | undefined;
+  await using _unlock = { [Symbol.asyncDispose]: async () => stateLock?.release() };
   let directory: Directory | undefined;
   if (statePath !== undefined) {
     // A bad range or target must not leave a state directory behind.
     if (ports.findDirectory(statePath) === undefined) await prepare(replay);
     directory = ports.makeDirectory(statePath);
-    held = await lock(directory, statePath);
+    stateLock = await lock(directory, statePath);
     await recoverDirectory(directory);
   }
   const { plan: prepared, range, saved: found, isRebuilt } = await prepare(replay);

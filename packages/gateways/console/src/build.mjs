@@ -33,9 +33,10 @@ async function compileScript() {
     cwd: import.meta.dirname,
     input: entry,
     platform: "browser",
-    // An install from git lacks this package's tsconfig.json, and the links between the packages.
+    // An install from git lacks this package's tsconfig.json, and the links between the packages. The page
+    // takes only the units from the model.
     tsconfig: false,
-    resolve: { alias: { "@varve/model/units": join(import.meta.dirname, "../../../base/model/src/config/units.ts") } },
+    resolve: { alias: { "@varve/model": join(import.meta.dirname, "../../../base/model/src/config/units.ts") } },
     transform: { target: "es2022", jsx: { runtime: "automatic", importSource: "preact" } },
     onLog: (level, log, handle) => handle(log.code === "UNRESOLVED_IMPORT" ? "error" : level, log),
   });

@@ -48,7 +48,11 @@ export const diffFlags = {
     value: "position",
     about: "End of the range in the target; --until if that is a time, else end",
   },
-  "target-where": { kind: "text", value: "expression", about: "Filter for the target; default --where, true for all" },
+  "target-where": {
+    kind: "text",
+    value: "expression",
+    about: "Filter for the target, or true for none; default --where",
+  },
   timestamps: { kind: "switch", about: "Compare timestamps too" },
 } as const;
 

@@ -296,7 +296,7 @@ export class QueueAdmin {
    * @param groupId the id of a queue, or of the consumer group of `varve.run` or `varve.pipeline`.
    */
   async redrive(groupId: string, options: RedriveOptions = {}): Promise<RedriveResult> {
-    rejectUnknown("redrive", options, ["limit", "dryRun", "skipOrphans", "letters", "deadLetterTopic"]);
+    rejectUnknown("redrive", options, ["limit", "endOffsets", "dryRun", "skipOrphans", "letters", "deadLetterTopic"]);
     const { limit } = withDefaults(redriveBounds, options);
     return redrive(this.#context, await findOwner(this.#context, groupId, options), { ...options, limit });
   }
@@ -311,7 +311,7 @@ export class QueueAdmin {
     letters: readonly LetterPosition[] | "all",
     options: DiscardOptions = {},
   ): Promise<DiscardResult> {
-    rejectUnknown("discard", options, ["limit", "dryRun", "deadLetterTopic"]);
+    rejectUnknown("discard", options, ["limit", "endOffsets", "dryRun", "deadLetterTopic"]);
     if (letters !== "all" && !Array.isArray(letters))
       throw new ClusterError("INVALID_CONFIG", 'queues.discard takes a list of dead letters\' positions, or "all"');
     const chosen = {

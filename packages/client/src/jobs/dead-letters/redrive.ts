@@ -30,6 +30,8 @@ export interface DiscardOptions extends DeadLetterOptions {
    * Default: no limit.
    */
   readonly limit?: number | undefined;
+  /** Leaves out the dead letters from these offsets on, one per partition, such as those that follow a dry run. */
+  readonly endOffsets?: readonly number[] | undefined;
   /** Counts the dead letters that the call would affect, and changes nothing. */
   readonly dryRun?: boolean | undefined;
 }
@@ -146,6 +148,8 @@ class DeadLetterPass {
     this.#action = action;
     this.#writer = new RedriveWriter(context, owner);
     this.#options = options;
+    if (options.endOffsets !== undefined && !options.endOffsets.every?.(Number.isSafeInteger))
+      throw new ClusterError("INVALID_CONFIG", "endOffsets lists one offset per partition of the dead-letter topic");
     this.#chosen = options.letters === undefined ? undefined : byPartition(options.letters, owner.deadLetterTopic);
     this.#topicIds = new Map(owner.sources.map(({ topic, topicId }) => [topic, topicId]));
     this.#sources = new Set(owner.sources.map(keyOf));
@@ -185,10 +189,12 @@ class DeadLetterPass {
     chosen: ReadonlyMap<number, OffsetSet> | undefined,
     lock: RedriveLock | undefined,
   ): Promise<void> {
+    const { endOffsets } = this.#options;
     for (const part of parts) {
       const offsets = chosen?.get(part.partition);
       const end = chosen === undefined ? part.end : (offsets?.ranges.at(-1)?.[1] ?? 0);
-      if (!this.#tally.more) await this.#settle(part, offsets, Math.min(end, part.end), lock);
+      const bound = endOffsets === undefined ? part.end : (endOffsets[part.partition] ?? 0);
+      if (!this.#tally.more) await this.#settle(part, offsets, Math.min(end, bound, part.end), lock);
     }
   }
 

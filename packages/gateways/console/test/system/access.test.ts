@@ -183,6 +183,7 @@ test("pasted names are trimmed, one that matches nothing is rejected, and a user
   await screen.fill({ User: "eve " });
   await screen.click("Save");
   await expect.poll(() => security.listClientQuotas(), patience).toMatchObject([{ user: "eve", clientId: "loader" }]);
+  await screen.page.getByRole("dialog").waitFor({ state: "detached" });
 
   await screen.click("Users");
   await screen.click("Delete eve");

@@ -1,10 +1,10 @@
 // An action in the console does what its preview or its button shows, once, while the topics are being written to.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { partitionForId } from "@varve/coordinators";
 import kafkajs from "kafkajs";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { patience, type Screen, startBrowser } from "../../../../../test/support/clients/browser.ts";
-import { partitionForId } from "../../../../cluster/coordinators/src/shard/partition-for-id.ts";
 import { orders, startNodes } from "./cluster.ts";
 
 const { varve, kafkaBootstrap, supervisor, url } = await startNodes({ hasKafka: true });
@@ -53,6 +53,20 @@ describe("a reset", () => {
     await screen.screenshotWidths("changed-plan");
     await screen.click("Reset 1 offset");
     await expect.poll(() => committed("moved"), patience).toEqual([45]);
+  });
+
+  test("is only previewed by an Enter that is held down", async () => {
+    await groupAt10("pressed");
+    const screen = await open("/groups/pressed");
+    await screen.click("Reset offsets");
+    await screen.fill({ "New position": "45" });
+    await screen.page.keyboard.down("Enter");
+    await screen.sees("New offset");
+    await screen.page.locator('button[aria-busy="false"]', { hasText: "Reset 1 offset" }).waitFor();
+    await screen.page.keyboard.down("Enter");
+    await screen.page.keyboard.up("Enter");
+    await screen.click("Cancel");
+    expect(await committed("pressed")).toEqual([10]);
   });
 
   test("counts what it skips in a partition that the group has no offset for", async () => {
@@ -225,6 +239,44 @@ describe("a queue", () => {
         return errors?.[0]?.letters.length === 2;
       });
     }
+  });
+
+  test("discards only the letters of its preview, and says why a discard failed", async () => {
+    await admin.createTopic({ name: "spread.letters", partitions: 2 });
+    await admin.createTopic({ name: "spread", partitions: 2 });
+    const options = { group: "spread", retry: { attempts: 1 }, deadLetter: "spread.letters", onError() {} };
+    const worker = varve.work("spread", options, () => Promise.reject(new Error("broken")));
+    onTestFinished(() => worker.close());
+    const letters = async () =>
+      (await admin.queues.deadLetters("spread", { limit: 20 })).jobs.map(({ record }) => record);
+    const fail = async (values: readonly string[], total: number) => {
+      await varve.send(
+        "spread",
+        values.map((value, at) => ({ key: value, value, partition: at % 2 })),
+      );
+      await expect.poll(async () => (await letters()).length, patience).toBe(total);
+    };
+    await worker.ready;
+    await fail(["old 1", "old 2", "old 3", "old 4"], 4);
+    const screen = await open("/queues/spread/dead-letters", /503/);
+    await screen.click("Discard all");
+    await screen.sees("Discard 4 dead letters");
+    const later = Array.from({ length: 8 }, (_, at) => `new ${at}`);
+    await fail(later, 12);
+    expect(new Set((await letters()).map(({ partition }) => partition)).size).toBe(2);
+    await screen.click("Discard 4 dead letters");
+    await screen.sees("Discarded 4 jobs");
+    expect((await letters()).map(({ value }) => Buffer.from(value!).toString()).sort()).toEqual(later);
+
+    await expect.poll(async () => (await screen.rows()).length, patience).toBe(8);
+    await screen.page.route("**/discard", (route) => route.fulfill({ status: 503 }));
+    await screen.page
+      .getByLabel(/^Select job /)
+      .first()
+      .check();
+    await screen.click("Discard");
+    await screen.click("Discard 1 dead letter");
+    await screen.sees("Check the proxy", screen.page.getByRole("dialog"));
   });
 
   test("leaves a selected job that has been dead-lettered since, and forgets it", async () => {

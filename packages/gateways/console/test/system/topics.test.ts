@@ -192,6 +192,15 @@ test("a search goes on by itself until it has a match, and Apply repeats it", as
   keepWriting("haystack");
   const screen = await open("/topics/haystack?filter=needle");
   await screen.sees("1 record with “needle”");
+  // A change reloads the first page, which has no match.
+  await screen.click("Open record 0:0");
+  await screen.click("Resend");
+  await screen.fill({ Value: "thread" });
+  const reload = screen.page.waitForResponse((response) => response.url().includes("/records?"));
+  await screen.click("Send");
+  await (await reload).finished();
+  await screen.sees("Stored in partition 0");
+  await screen.sees("1 record with “needle”");
   await screen.fill({ "Jump to": "1" });
   await screen.click("Apply");
   await screen.sees(/^No match in 2\d\d records$/);

@@ -28,6 +28,7 @@ const choice = {
     maxItems: chosenLettersMax,
   },
   limit: integer(undefined, { default: redriveJobsMax, minimum: 1, maximum: redriveJobsMax }),
+  endOffsets: array(offsetNumber, "Only those before these offsets of the dead-letter topic, one per partition."),
   dryRun: boolean("Only counts."),
   deadLetterTopic: deadLetterTopicName,
 };

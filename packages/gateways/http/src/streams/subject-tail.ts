@@ -110,8 +110,9 @@ class SubjectTail implements BusSubscriber<undefined>, OutletTransport {
   /** The number of messages skipped since that was last reported to the client. */
   #skipped = 0;
   #idlePeriods = 0;
-  /** The newest messages that exceed the current period's sample. The next period starts with them. */
-  readonly #held: BusMessage[] = [];
+  /** The events of the newest messages that exceed the current period's sample. The next period starts with them. */
+  readonly #held: string[] = [];
+  #heldBytes = 0;
 
   /** @param check returns a denial once the caller may read nothing that the filter matches. */
   constructor(context: StreamsContext, sample: number | undefined, check: () => Failure | undefined) {
@@ -134,8 +135,7 @@ class SubjectTail implements BusSubscriber<undefined>, OutletTransport {
     const isSampled = this.#sentMessages >= this.#messagesMax || this.#sentBytes >= this.#bytesMax;
     if (!isSampled && !this.#isBehind && this.#held.length === 0) this.#send(message.encoded(encodeEvent));
     else if (this.#messagesMax === Number.POSITIVE_INFINITY) this.#skipped += 1;
-    else if (this.#held.push(message) >= 2 * this.#messagesMax)
-      this.#skipped += this.#held.splice(0, this.#messagesMax).length;
+    else this.#hold(message.encoded(encodeEvent));
     return true;
   }
 
@@ -178,16 +178,13 @@ class SubjectTail implements BusSubscriber<undefined>, OutletTransport {
     this.#outlet.write(event);
   }
 
-  /** Sends the newest held messages that the client has space for, and skips the rest. */
-  #sendHeld(): void {
-    const events: string[] = [];
-    let bytes = this.#outlet.unsentBytes;
-    while (this.#held.length > 0 && events.length < this.#messagesMax && bytes < tailUnsentBytesMax) {
-      events.push(this.#held.pop()!.encoded(encodeEvent));
-      bytes += events.at(-1)!.length;
+  #hold(event: string): void {
+    this.#held.push(event);
+    this.#heldBytes += event.length;
+    while (this.#held.length > this.#messagesMax || (this.#heldBytes > tailUnsentBytesMax && this.#held.length > 1)) {
+      this.#heldBytes -= this.#held.shift()!.length;
+      this.#skipped += 1;
     }
-    this.#skipped += this.#held.splice(0).length;
-    for (const event of events.reverse()) this.#send(event);
   }
 
   #startPeriod(): void {
@@ -201,8 +198,9 @@ class SubjectTail implements BusSubscriber<undefined>, OutletTransport {
     if (denial !== undefined) return this.shutDown(new ClusterError(denial.code, denial.message));
     this.#idlePeriods = this.#sentMessages > 0 ? 0 : this.#idlePeriods + 1;
     this.#startPeriod();
-    this.#sendHeld();
     if (this.#isBehind) return;
+    for (const event of this.#held.splice(0)) this.#send(event);
+    this.#heldBytes = 0;
     const count = this.#skipped;
     this.#skipped = 0;
     if (count > 0) this.#outlet.write(`event: skipped\ndata: {"count":${count}}\n\n`);

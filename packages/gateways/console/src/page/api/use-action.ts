@@ -1,6 +1,6 @@
 // Tracks a request that the user started.
 
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { addAlerts, type Problem, problemOf } from "./request.ts";
 
 /** An action stays busy for this long after its work, or a double click could press what the button has become. */
@@ -18,7 +18,7 @@ export function useAction(): Action {
   const [isBusy, setBusy] = useState(false);
   const [problem, setProblem] = useState<Problem>();
   const status = useRef({ isBusy: false, isGone: false }).current;
-  useEffect(() => () => void (status.isGone = true), []);
+  useLayoutEffect(() => () => void (status.isGone = true), []);
   function fail(error: unknown): void {
     const failure = problemOf(error);
     if (status.isGone) addAlerts([`${failure.detail}. ${failure.advice}`]);

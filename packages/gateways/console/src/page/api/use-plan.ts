@@ -1,6 +1,7 @@
 // Previews an action, and then applies exactly that preview.
 
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useMemo, useState } from "preact/hooks";
+import { Store, useStore } from "../store.ts";
 import { type Problem, problemOf } from "./request.ts";
 
 export interface PlanSteps<Plan> {
@@ -23,17 +24,17 @@ export interface Planned<Plan> {
 }
 
 export function usePlan<Plan>({ inputs, preview, effectOf, apply }: PlanSteps<Plan>): Planned<Plan> {
-  const key = JSON.stringify(inputs);
-  const [shown, setShown] = useState<{ key: string; plan: Plan; hasChanged: boolean }>();
-  const { plan, hasChanged = false } = shown?.key === key ? shown : {};
+  // A late response for former inputs goes to a store that is no longer shown.
+  const shown = useMemo(() => new Store<{ plan?: Plan; hasChanged?: boolean }>({}), [JSON.stringify(inputs)]);
+  const { plan, hasChanged = false } = useStore(shown);
   async function submit(): Promise<"stay" | undefined> {
     const latest = plan === undefined || effectOf !== undefined ? await preview(plan) : plan;
     if (plan !== undefined && JSON.stringify(effectOf?.(latest)) === JSON.stringify(effectOf?.(plan)))
       return void (await apply(plan));
-    setShown({ key, plan: latest, hasChanged: plan !== undefined });
+    shown.set({ plan: latest, hasChanged: plan !== undefined });
     return "stay";
   }
-  return { plan, hasChanged, show: (next) => setShown({ key, plan: next, hasChanged: false }), submit };
+  return { plan, hasChanged, show: (next) => shown.set({ plan: next }), submit };
 }
 
 /** Like `usePlan`, for an action that needs no input first. `problem` says why there is no plan. */
@@ -43,10 +44,7 @@ export function usePlanAtOnce<Plan>(steps: PlanSteps<Plan>): Planned<Plan> & { p
   useEffect(() => {
     let isCurrent = true;
     setProblem(undefined);
-    steps.preview().then(
-      (plan) => isCurrent && planned.show(plan),
-      (error) => isCurrent && setProblem(problemOf(error)),
-    );
+    steps.preview().then(planned.show, (error) => isCurrent && setProblem(problemOf(error)));
     return () => void (isCurrent = false);
   }, [JSON.stringify(steps.inputs)]);
   return { ...planned, problem };

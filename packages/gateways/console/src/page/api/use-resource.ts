@@ -27,7 +27,7 @@ export function useResource<T>(path: string | undefined, intervalMs?: number): R
   const [loaded, setLoaded] = useState<Loaded<T>>({ path });
   const changeCount = useStore(changes);
   useEffect(() => {
-    if (path === undefined) return;
+    if (path === undefined) return setLoaded({ path });
     const controller = new AbortController();
     const { signal } = controller;
     let timer: number | undefined;

@@ -1,7 +1,7 @@
 // A topic's records: the live tail, or a page from a time or offset.
 
 import type { LogRecord, RecordPage, Topic } from "@varve/rest-api";
-import { useMemo, useState } from "preact/hooks";
+import { useMemo, useRef, useState } from "preact/hooks";
 import { type Query, url, withQuery } from "../api/url.ts";
 import { useResource } from "../api/use-resource.ts";
 import { setQuery, useRoute } from "../shell/router.ts";
@@ -28,6 +28,7 @@ const limit = 100;
 
 export function Messages({ topic }: { topic: Topic }) {
   const { from = "", partition = "", filter = "", newer, older, before, record } = useRoute().query;
+  const [runs, setRuns] = useState(0);
   const search = { from: withZone(from), partition, filter };
   const query = { ...search, filter: celOf(filter), from: search.from || "end", decode: true, limit };
   const pathOf = (more: Query) => withQuery(url`/topics/${topic.name}/records`, { ...query, ...more });
@@ -36,9 +37,9 @@ export function Messages({ topic }: { topic: Topic }) {
   const view = newer ? "newer" : older ? "older" : start;
   return (
     <>
-      <SearchForm search={search} partitionCount={topic.partitions.length} />
+      <SearchForm search={search} partitionCount={topic.partitions.length} onApply={() => setRuns(runs + 1)} />
       <Records
-        key={`${path} ${record}`}
+        key={`${path} ${record} ${runs}`}
         path={path}
         pathOf={(cursor) => pathOf({ cursor })}
         topic={topic.name}
@@ -67,8 +68,12 @@ interface RecordsProps {
 
 function Records({ path, pathOf, topic, canResend, search, view, isNewestFirst, opened }: RecordsProps) {
   const { from, partition, filter } = search;
-  const { data: first, problem } = useResource<RecordPage>(path);
+  const { data, problem } = useResource<RecordPage>(path);
   const [isPaused, setPaused] = useState(false);
+  // A reload must not replace what a paused tail or search has gathered.
+  const kept = useRef(data);
+  if (!isPaused || (view !== "newest" && filter === "")) kept.current = data;
+  const first = kept.current;
   const isLive = view === "newest" && !isPaused;
   const isForward = view === "position" || view === "newer";
   const tail = useTail({ topic, partition, filter: celOf(filter) }, first, isLive);

@@ -3,7 +3,7 @@
 import type { LogRecord } from "@varve/rest-api";
 import { request } from "../api/request.ts";
 import { url } from "../api/url.ts";
-import { JobNameField, withJobName } from "../queues/job-name.tsx";
+import { useJobName } from "../queues/job-name.tsx";
 import { Permitted } from "../shell/permitted.tsx";
 import { Segmented, TextField, useFields } from "../ui/controls.tsx";
 import { DialogButton, FormDialog } from "../ui/dialog.tsx";
@@ -30,8 +30,9 @@ export function ProduceButton({ label, class: kind = "", ...props }: ProduceProp
 }
 
 function Produce({ topic, original, isJob }: ProduceProps) {
-  const [draft, bind] = useFields({ ...draftOf(original), jobName: "" });
-  const envelope = () => envelopeOf({ ...draft, headers: withJobName(draft.headers, draft.jobName) }, topic, original);
+  const [draft, bind] = useFields(draftOf(original));
+  const jobName = useJobName(original === undefined ? topic : undefined);
+  const envelope = () => envelopeOf({ ...draft, headers: draft.headers + jobName.header }, topic, original);
   const kept = keptPartition(draft, topic, original);
   const send = async () => {
     const { records } = await request<{ records: [{ partition: number; offset: number; jobId?: string }] }>(
@@ -52,6 +53,7 @@ function Produce({ topic, original, isJob }: ProduceProps) {
     <FormDialog
       title={`${original ? "Resend" : "Produce"} to ${topic}`}
       submitLabel="Send"
+      isDisabled={jobName.isLoading}
       command={command}
       onSubmit={send}
     >
@@ -64,7 +66,7 @@ function Produce({ topic, original, isJob }: ProduceProps) {
           {...bind("partition")}
         />
       </div>
-      {original === undefined && <JobNameField topic={topic} {...bind("jobName")} />}
+      {jobName.field}
       <div class="stack tight">
         {draft.valueForm === "Tombstone" ? (
           <Notice tone="info">The record has no value. In a compacted topic, it deletes its key.</Notice>

@@ -1,7 +1,6 @@
 // The position, partition and filter of a topic's messages.
 
 import { useLayoutEffect, useMemo } from "preact/hooks";
-import { reloadAll } from "../api/request.ts";
 import { setQuery } from "../shell/router.ts";
 import { Form, SelectField, TextField, useFields } from "../ui/controls.tsx";
 import { isUtc, withZone } from "../ui/time.tsx";
@@ -18,7 +17,9 @@ export const filterExample = 'value.total > 100 && text.contains("EUR")';
 
 export const searchExample = "Text in the key or value, or CEL: value.total > 100";
 
-export function SearchForm({ search, partitionCount }: { search: Search; partitionCount: number }) {
+/** `onApply` is called for an unchanged search too. */
+export function SearchForm(props: { search: Search; partitionCount: number; onApply(): void }) {
+  const { search, partitionCount } = props;
   const [typed, bind, setTyped] = useFields(search);
   useLayoutEffect(() => setTyped(search), [search.from, search.filter]);
   const partitions = useMemo(
@@ -27,8 +28,7 @@ export function SearchForm({ search, partitionCount }: { search: Search; partiti
   );
   const apply = (partition: string) => {
     setQuery({ ...firstPage, from: withZone(typed.from), filter: typed.filter.trim(), partition });
-    // An unchanged search runs again too.
-    reloadAll();
+    props.onApply();
   };
   return (
     <Form class="search-form" onSubmit={() => apply(search.partition)}>

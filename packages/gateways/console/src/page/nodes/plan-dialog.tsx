@@ -31,7 +31,7 @@ export function PlanDialog({ leaving, hasDomains, running }: PlanProps) {
   const { plan, problem, hasChanged, submit } = usePlanAtOnce<BalancePreview>({
     inputs: goal,
     preview: () => preview("/cluster/balance", { ...goal, dryRun: true }),
-    effectOf: ({ changes }) => changes.map(({ topic, partition, after }) => [topic, partition, after]),
+    effectOf: (to) => [to.moves, to.leaderChanges, to.changes.map((one) => [one.topic, one.partition, one.after])],
     apply: () => request("POST", "/cluster/balance", { ...goal, throttleBytesPerSecond: parseThrottle(throttle) }),
   });
   const hasWork = plan !== undefined && (!isBalance || plan.moves + plan.leaderChanges > 0);

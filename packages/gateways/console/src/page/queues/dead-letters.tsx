@@ -1,6 +1,6 @@
 // The dead letters of a queue or a consumer group, and the dialog that retries or discards them all.
 
-import type { Discard, Redrive } from "@varve/rest-api";
+import type { Discard, Redrive, Topic } from "@varve/rest-api";
 import { preview, request } from "../api/request.ts";
 import { url, withQuery } from "../api/url.ts";
 import { usePlanAtOnce } from "../api/use-plan.ts";
@@ -53,28 +53,30 @@ function LetterList({ owner, total }: { owner: JobOwner; total: number | null })
   );
 }
 
-/**
- * Counts the dead letters that an action would affect, and then applies it to that many, so that it does not reach
- * those that arrived later.
- */
-function useLetterPlan<Result extends { more: boolean }>(
+/** Counts the dead letters up to their topic's present end, and then applies an action to those, but to no later one. */
+function useLetterPlan<Result extends { more: boolean; orphans?: number }>(
   owner: JobOwner,
   [action, verb]: readonly [action: string, verb: string],
-  options: object,
+  optionsOf: (shown?: Result) => object,
   countOf: (result: Result) => number,
 ) {
   const path = url`/queues/${owner.groupId}/${action}`;
-  const bodyOf = (shown?: Result) => ({
-    ...options,
-    limit: shown && countOf(shown),
-    deadLetterTopic: topicOption(owner),
-  });
-  const { plan, problem, hasChanged, submit } = usePlanAtOnce<Result>({
+  const deadLetterTopic = topicOption(owner);
+  const readEnds = async () =>
+    (await request<Topic>("GET", url`/topics/${owner.deadLetterTopic!}`)).partitions.map((one) => one.endOffset ?? 0);
+  const { plan, problem, hasChanged, submit } = usePlanAtOnce<Result & { endOffsets: readonly number[] }>({
     inputs: path,
-    preview: (shown) => preview(path, { ...bodyOf(shown), dryRun: true }),
-    effectOf: countOf,
+    async preview(shown) {
+      const endOffsets = shown?.endOffsets ?? (await readEnds());
+      return {
+        ...(await preview<Result>(path, { ...optionsOf(), endOffsets, deadLetterTopic, dryRun: true })),
+        endOffsets,
+      };
+    },
+    effectOf: (result) => [countOf(result), result.orphans],
     async apply(shown) {
-      const result = await request<Result>("POST", path, bodyOf(shown));
+      const body = { ...optionsOf(shown), endOffsets: shown.endOffsets, deadLetterTopic };
+      const result = await request<Result>("POST", path, body);
       showToast(`${verb} ${plural(countOf(result), "job")}${result.more ? "; more are left" : ""}`);
     },
   });
@@ -86,7 +88,7 @@ function RetryAll({ owner }: { owner: JobOwner }) {
   const { plan, state, submit } = useLetterPlan<Redrive>(
     owner,
     ["redrive", "Retried"],
-    { skipOrphans: true },
+    (shown) => ({ skipOrphans: shown?.orphans !== 0 }),
     ({ redriven }) => redriven,
   );
   const skipOrphans = plan !== undefined && plan.orphans > 0;
@@ -122,7 +124,7 @@ function DiscardAll({ owner }: { owner: JobOwner }) {
   const { plan, state, submit } = useLetterPlan<Discard>(
     owner,
     ["discard", "Discarded"],
-    { all: true },
+    () => ({ all: true }),
     ({ discarded }) => discarded,
   );
   const flags = { "dead-letter-topic": topicOption(owner), yes: true };

@@ -15,7 +15,7 @@ interface ActionProps {
   readonly owner: JobOwner;
   /** The jobs to act on; at least one. Either all are dead letters, or none is. */
   readonly jobs: readonly Job[];
-  /** Called after the action, even a failed one, which may have changed some of the jobs. */
+  /** Called once the action has succeeded. After a failure, the buttons stay to show it. */
   onChanged: (() => void) | undefined;
 }
 
@@ -23,22 +23,20 @@ export function JobActions(props: ActionProps) {
   return props.jobs[0]!.state === "dead-lettered" ? <LetterActions {...props} /> : <UnfinishedActions {...props} />;
 }
 
-function LetterActions({ owner, jobs, onChanged }: ActionProps) {
+function LetterActions(props: ActionProps) {
+  const { owner, jobs } = props;
   const letters = jobs.map(({ record: { partition, offset } }) => ({ partition, offset }));
-  const settle = <Result,>(action: string) =>
-    request<Result>("POST", url`/queues/${owner.groupId}/${action}`, {
-      letters,
-      deadLetterTopic: topicOption(owner),
-    }).finally(onChanged);
+  const body = { letters, deadLetterTopic: topicOption(owner) };
+  const settle = <Result,>(action: string) => request<Result>("POST", url`/queues/${owner.groupId}/${action}`, body);
   const retry = async () => {
     const { redriven, maybeOutdated } = await settle<Redrive>("redrive");
     const note = maybeOutdated
       ? `. ${count(maybeOutdated)} may run after a newer job with the same deduplication id`
       : "";
-    report("Retried", redriven, jobs, "settled already", note);
+    report(props, "Retried", redriven, "settled already", note);
   };
   const discard = async () =>
-    report("Discarded", (await settle<Discard>("discard")).discarded, jobs, "settled already");
+    report(props, "Discarded", (await settle<Discard>("discard")).discarded, "settled already");
   return (
     <>
       <Permitted needs={redriveNeeds(owner, [...new Set(jobs.flatMap(({ origin }) => origin?.topic ?? []))])}>
@@ -63,7 +61,8 @@ function LetterActions({ owner, jobs, onChanged }: ActionProps) {
 /** The most job changes in flight, which leaves the browser some of its six connections for other requests. */
 const concurrentChanges = 3;
 
-function UnfinishedActions({ owner, jobs, onChanged }: ActionProps) {
+function UnfinishedActions(props: ActionProps) {
+  const { owner, jobs } = props;
   const needs = changeNeeds(owner, [...new Set(jobs.map(({ record }) => record.topic))]);
   const change = async (action: "cancel" | "retry", verb: string) => {
     const pending = [...jobs];
@@ -78,11 +77,8 @@ function UnfinishedActions({ owner, jobs, onChanged }: ActionProps) {
         if (result.changed) changed += 1;
       }
     };
-    await Promise.all(Array.from({ length: concurrentChanges }, work)).finally(() => {
-      pending.length = 0;
-      onChanged?.();
-    });
-    report(verb, changed, jobs, "in another state by then");
+    await Promise.all(Array.from({ length: concurrentChanges }, work)).finally(() => pending.splice(0));
+    report(props, verb, changed, "in another state by then");
   };
   return (
     <>
@@ -113,7 +109,8 @@ function UnfinishedActions({ owner, jobs, onChanged }: ActionProps) {
   );
 }
 
-function report(verb: string, changed: number, jobs: readonly Job[], reason: string, note = ""): void {
+function report({ jobs, onChanged }: ActionProps, verb: string, changed: number, reason: string, note = ""): void {
+  onChanged?.();
   const rest = jobs.length - changed;
   showToast(
     `${verb} ${plural(changed, "job")}${rest > 0 ? `; ${count(rest)} ${rest === 1 ? "was" : "were"} ${reason}` : ""}${note}`,

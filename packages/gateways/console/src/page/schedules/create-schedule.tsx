@@ -4,7 +4,7 @@ import { useEffect, useState } from "preact/hooks";
 import { ApiError, request } from "../api/request.ts";
 import { type Query, url, withQuery } from "../api/url.ts";
 import { useResource } from "../api/use-resource.ts";
-import { JobNameField, withJobName } from "../queues/job-name.tsx";
+import { useJobName } from "../queues/job-name.tsx";
 import { navigate } from "../shell/router.ts";
 import { headersOf } from "../text/form-values.ts";
 import { optionalNumber, Segmented, TextField, useFields } from "../ui/controls.tsx";
@@ -26,14 +26,14 @@ export function CreateSchedule() {
     key: "",
     value: "",
     headers: "",
-    jobName: "",
   });
   const { cron, seconds, key, value } = fields;
   const [name, topic, timeZone] = [fields.name.trim(), fields.topic.trim(), fields.timeZone.trim()];
-  const headers = withJobName(fields.headers, fields.jobName);
+  const jobName = useJobName(topic);
+  const headers = fields.headers + jobName.header;
   const everyMs = Math.round((optionalNumber(seconds) ?? 0) * 1_000);
   const times = kind === "Cron" ? { cron, timeZone: timeZone || "UTC" } : { everyMs };
-  const create = async () => {
+  const onSubmit = async () => {
     const path = url`/schedules/${name}`;
     // The request would replace a schedule of this name.
     const existing = await request<object>("GET", path).catch((error: unknown) => {
@@ -52,7 +52,7 @@ export function CreateSchedule() {
     },
   });
   return (
-    <FormDialog title="Create schedule" submitLabel="Create" command={command} onSubmit={create}>
+    <FormDialog title="Create schedule" submitLabel="Create" isDisabled={jobName.isLoading} {...{ command, onSubmit }}>
       <div class="fields">
         <TextField label="Name" required {...bind("name")} />
         <TextField label="Topic" required {...bind("topic")} />
@@ -69,7 +69,7 @@ export function CreateSchedule() {
         <TextField label="Seconds between ticks" type="number" required {...bind("seconds")} />
       )}
       <NextTicks times={times} />
-      <JobNameField topic={topic} {...bind("jobName")} />
+      {jobName.field}
       <TextField label="Key" placeholder="None" {...bind("key")} />
       <TextField label="Value" rows={2} {...bind("value")} />
       <TextField label="Headers" rows={1} hint="One name=value per line." {...bind("headers")} />

@@ -8,12 +8,15 @@ const screens: readonly (readonly [RegExp, string])[] = [
   [/^varve queue (ls|desc)$/, "Queues"],
   [/^varve schedule ls$/, "Schedules"],
   [/^varve txn ls$/, "Transactions"],
-  [/^varve (user ls|acl allow)$/, "Security"],
+  [/^varve acl allow$/, "Security"],
 ];
 
 const controls = {
+  "run `varve cluster health`": "see `varve cluster health`",
   "pass --handled-at (handledAt)": "choose “Handled since”",
   "--skip-unread (skipUnread)": "“Skip ahead”",
+  "run `varve txn abort`": "abort it there",
+  "`varve cluster balance --set-throttle`": "“Change throttle” on `varve cluster nodes`",
 };
 
 /** The title of the screen that does what a command does, if there is one. */

@@ -1,6 +1,6 @@
 // Reads and writes the byte rates in forms, without rounding.
 
-import { parseSize } from "@varve/model/units";
+import { parseSize } from "@varve/model";
 
 const units = { GB: 1e9, GiB: 2 ** 30, MB: 1e6, MiB: 2 ** 20, kB: 1e3, KiB: 2 ** 10, B: 1 };
 

@@ -1,6 +1,6 @@
 // Formats numbers, sizes, durations and times. An unknown figure is a dash.
 
-import { parseDuration as durationMsOf } from "@varve/model/units";
+import { parseDuration as durationMsOf } from "@varve/model";
 
 const whole = new Intl.NumberFormat("en-US", { maximumFractionDigits: 0 });
 const short = new Intl.NumberFormat("en-US", { notation: "compact", maximumFractionDigits: 1 });

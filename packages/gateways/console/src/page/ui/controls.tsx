@@ -25,8 +25,10 @@ export function Form(props: { class: string; onSubmit(): void; children: Compone
     event.preventDefault();
     props.onSubmit();
   };
+  // Holding Enter down would confirm a preview unseen.
+  const ignoreRepeat = (event: KeyboardEvent) => event.repeat && event.key === "Enter" && event.preventDefault();
   return (
-    <form class={props.class} onSubmit={submit}>
+    <form class={props.class} onSubmit={submit} onKeyDown={ignoreRepeat}>
       {props.children}
     </form>
   );

@@ -23,7 +23,7 @@ export function withZone(typed: string): string {
   if (/^([01]?\d|2[0-3]):[0-5]\d$/.test(position)) return `${position} ${zoneName(zoneOffsetAt(Date.now()))}`;
   const [, date, clock = "00:00:00"] = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d[:\d.]*))?$/i.exec(position) ?? [];
   const offset = zoneOffsetAt(Date.parse(`${date}T${clock}`));
-  return date === undefined || !offset ? position : `${date}T${clock}${zoneSuffix(offset)}`;
+  return date === undefined || Number.isNaN(offset) ? position : `${date}T${clock}${zoneSuffix(offset)}`;
 }
 
 /** Returns a function that formats a time in the chosen zone, and renders the component again when that changes. */
