@@ -149,6 +149,31 @@ test("an operator's value holds across a worker's restart, until it is unset", a
   expect(config["share.pinned"]).toBeUndefined();
 });
 
+test("undoing an operator's values leaves a queue its backoff, its dead letters and its finished jobs", async () => {
+  await using world = await queueWorld();
+  const { varve, run } = world;
+  const { queues } = varve.admin;
+  await run(varve.queue("q", { jobs }).ready());
+  await run(varve.admin.createTopic({ name: "t" }));
+  await runFor(
+    world,
+    varve.work("t", { group: "g" }, () => {}),
+  );
+  const set = { "share.retry.backoff.ms": 30_000, "share.history.jobs": 5, [deadLetterKey]: "elsewhere" };
+  for (const name of ["q", "g"]) {
+    const before = await run(queues.config(name));
+    await run(queues.configure(name, { set }));
+    await run(queues.configure(name, { unset: Object.keys(set) }));
+    expect(await run(queues.config(name))).toEqual(before);
+    expect(before).toMatchObject({ "share.retry.backoff.ms": "1000", [deadLetterKey]: `dlq.${name}` });
+  }
+
+  // A share group of Kafka clients has Kafka's defaults.
+  await run(queues.configure("kafka", { set: { [deadLetterKey]: "elsewhere" } }));
+  await run(queues.configure("kafka", { unset: [deadLetterKey] }));
+  expect(await run(queues.config("kafka"))).toEqual({});
+});
+
 test.each(["q", "compacted"])("the broker rejects the dead-letter topic %s, which would lose jobs", async (name) => {
   await using world = await queueWorld();
   const { varve, run } = world;

@@ -11,7 +11,7 @@ import { startQueue } from "../admin/create.ts";
 import type { QueueAdmin } from "../admin/queue-admin.ts";
 import { ownTopicKey } from "../queue-state/describe.ts";
 import { warnOfEarlierRecords } from "../settings/first-start.ts";
-import { GroupSettings, newWorkGroup, type Settings } from "../settings/group-settings.ts";
+import { GroupSettings, newQueueObject } from "../settings/group-settings.ts";
 import { deadLetterKey, rateLimitSettings, settingsOf, settingText } from "../settings/option-settings.ts";
 import { checkRetry } from "./job-kinds.ts";
 import type { QueuePolicy } from "./queue-options.ts";
@@ -34,7 +34,6 @@ export const policyNames: readonly (keyof QueuePolicy)[] = [
 const policyKeys = (Object.keys(queueConfigTable) as QueueConfigKey[]).filter((key) =>
   /^share\.(retry|rate|key|order|record|delivery|expired|dedup|result|history|partition\.concurrency)/.test(key),
 );
-const newQueue: Settings = { ...newWorkGroup, "share.history.jobs": "1000" };
 
 /**
  * Creates the topic and share group behind `varve.queue` on first use, and stores the queue's limits
@@ -123,7 +122,7 @@ export class Declaration {
    */
   async update(admin: QueueAdmin, signal: AbortSignal | undefined): Promise<void> {
     const set = {
-      ...newQueue,
+      ...newQueueObject,
       [deadLetterKey]: `dlq.${this.#name}`,
       ...Object.fromEntries(this.#policy),
       "share.policy": "declared",
@@ -156,7 +155,7 @@ export class Declaration {
       this.#warnOfDifferences(stored);
       await settings.storeOrder(stored, signal).catch(ignoring("GROUP_AUTHORIZATION_FAILED"));
     } else if (state !== wanted) {
-      const defaults = Object.entries(newQueue).filter(([key]) => !stored.has(key)) as [QueueConfigKey, string][];
+      const defaults = Object.entries(newQueueObject).filter(([key]) => !stored.has(key)) as [QueueConfigKey, string][];
       const storing = this.#settings(new Map([...defaults, ...this.#policy, ["share.policy", wanted]])).store(signal, {
         workerId: "",
       });

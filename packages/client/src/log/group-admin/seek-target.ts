@@ -62,7 +62,7 @@ export function handledAtMs(handledAt: LogPlaceInput, nowMs: number): number {
 }
 
 export function futureTime(): ClusterError {
-  return new ClusterError("INVALID_CONFIG", "the time is in the future; one without a zone counts as UTC");
+  return new ClusterError("INVALID_CONFIG", "the time is in the future; check its date and zone");
 }
 
 function unknownTarget(): ClusterError {

@@ -17,7 +17,10 @@ function keepWriting(write: () => Promise<unknown>): void {
   const writing = (async () => {
     for (; !isOver; await sleep(100)) await write();
   })();
-  onTestFinished(() => ((isOver = true), writing));
+  onTestFinished(() => {
+    isOver = true;
+    return writing;
+  });
 }
 
 /** Creates a topic whose partition 0 has 50 records and grows, and a group of that name at offset 10. */
@@ -77,12 +80,24 @@ describe("a reset", () => {
     expect((await previewed(screen))[1]).toEqual(["grown", "1", "–", "7", "0", "7"]);
   });
 
+  test("moves one partition alone", async () => {
+    await groupAt10("single");
+    await admin.createPartitions("single", 2);
+    const screen = await previewReset("single", "11");
+    await screen.fill({ Partition: "0" });
+    await screen.click("Preview");
+    await screen.click("Reset 1 offset");
+    await expect.poll(() => committed("single"), patience).toEqual([11]);
+  });
+
   test("shows the warning of redriven records, before and after", async () => {
     await groupAt10("redriven");
     let hasFailed = false;
     const options = { group: "redriven", deadLetter: "dlq.redriven", retry: { attempts: 1 }, onError() {} };
     const run = varve.run("redriven", options, ({ offset }) => {
-      if (offset === 20 && !hasFailed) throw new Error(String((hasFailed = true)));
+      if (offset !== 20 || hasFailed) return;
+      hasFailed = true;
+      throw new Error("broken");
     });
     await expect
       .poll(() => hasFailed && admin.queues.countDeadLetters("redriven"), patience)

@@ -236,7 +236,7 @@ test("a position is taken as the console prints it, a time of day is rejected, a
   const link = await screen.copy("Copy link");
   await varve.admin.deleteRecords("places", [{ partition: 3 }]);
   await screen.page.goto(link);
-  await screen.sees("Record 3:7 is not in this topic");
+  await screen.sees("Record 3:7 is deleted");
   await screen.screenshotWidths("deleted-record");
 });
 

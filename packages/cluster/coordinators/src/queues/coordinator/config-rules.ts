@@ -16,7 +16,7 @@ const deadLetterKey = "errors.deadletterqueue.topic.name";
 
 /**
  * Adds to a change the new list of the settings that an operator has set. A declared policy needs none, since no
- * worker changes it.
+ * worker changes it. A key that is both set and unset gets its value, but is not listed.
  * @throws {ClusterError} UNSUPPORTED_VERSION
  */
 export function withPins(change: QueueConfigChange, config: QueueConfig, image: MetadataImage): QueueConfigChange {
@@ -24,9 +24,14 @@ export function withPins(change: QueueConfigChange, config: QueueConfig, image: 
   if (set.has(pinnedKey)) requireFeature(pinnedKey, featureLevels.safeDefaults, image.featureLevel);
   if (image.featureLevel < featureLevels.safeDefaults || set.has(pinnedKey)) return change;
   const isDeclared = (set.get("share.policy") ?? config.get("share.policy")) === "declared";
-  const kept = unset.includes(pinnedKey) ? [] : pinnedQueueKeys(config).filter((key) => !unset.includes(key));
+  const kept = unset.includes(pinnedKey) ? [] : pinnedQueueKeys(config);
   const added = pins ? [...set.keys()].filter((key) => Object.hasOwn(queueOptionNames, key)) : [];
-  const text = isDeclared ? "" : [...new Set([...kept, ...added])].sort().join();
+  const text = isDeclared
+    ? ""
+    : [...new Set([...kept, ...added])]
+        .filter((key) => !unset.includes(key))
+        .sort()
+        .join();
   if (text === "") return { ...change, unset: [...unset, pinnedKey] };
   return { ...change, set: new Map([...set, [pinnedKey, text]]) };
 }

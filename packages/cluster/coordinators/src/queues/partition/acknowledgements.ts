@@ -358,7 +358,7 @@ export class Acknowledgements {
     const { lastCauses } = this.#options.store;
     lastCauses.delete(offset);
     // A plain slice would keep the whole text in memory.
-    lastCauses.set(offset, [...cause.slice(0, deadLetterCauseLengthMax)].join(""));
+    if (cause !== "") lastCauses.set(offset, [...cause.slice(0, deadLetterCauseLengthMax)].join(""));
     if (lastCauses.size > lastCausesMax) lastCauses.delete(lastCauses.keys().next().value!);
   }
 

@@ -18,7 +18,8 @@ export function useAction(): Action {
   const [isBusy, setBusy] = useState(false);
   const [problem, setProblem] = useState<Problem>();
   const status = useRef({ isBusy: false, isGone: false }).current;
-  useLayoutEffect(() => () => void (status.isGone = true), []);
+  const note = (change: Partial<typeof status>) => setBusy(Object.assign(status, change).isBusy);
+  useLayoutEffect(() => () => note({ isGone: true }), []);
   function fail(error: unknown): void {
     const failure = problemOf(error);
     if (status.isGone) addAlerts([`${failure.detail}. ${failure.advice}`]);
@@ -26,9 +27,9 @@ export function useAction(): Action {
   }
   function run(work: () => Promise<unknown>): void {
     if (status.isBusy) return;
-    setBusy((status.isBusy = true));
+    note({ isBusy: true });
     setProblem(undefined);
-    const rest = () => setTimeout(() => setBusy((status.isBusy = false)), restMs);
+    const rest = () => setTimeout(() => note({ isBusy: false }), restMs);
     void work().catch(fail).then(rest);
   }
   return { isBusy, problem, run };

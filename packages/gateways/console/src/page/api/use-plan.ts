@@ -1,6 +1,6 @@
 // Previews an action, and then applies exactly that preview.
 
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useEffect, useMemo } from "preact/hooks";
 import { Store, useStore } from "../store.ts";
 import { type Problem, problemOf } from "./request.ts";
 
@@ -40,12 +40,7 @@ export function usePlan<Plan>({ inputs, preview, effectOf, apply }: PlanSteps<Pl
 /** Like `usePlan`, for an action that needs no input first. `problem` says why there is no plan. */
 export function usePlanAtOnce<Plan>(steps: PlanSteps<Plan>): Planned<Plan> & { problem: Problem | undefined } {
   const planned = usePlan(steps);
-  const [problem, setProblem] = useState<Problem>();
-  useEffect(() => {
-    let isCurrent = true;
-    setProblem(undefined);
-    steps.preview().then(planned.show, (error) => isCurrent && setProblem(problemOf(error)));
-    return () => void (isCurrent = false);
-  }, [JSON.stringify(steps.inputs)]);
-  return { ...planned, problem };
+  const failure = useMemo(() => new Store<Problem | undefined>(undefined), [JSON.stringify(steps.inputs)]);
+  useEffect(() => void steps.preview().then(planned.show, (error) => failure.set(problemOf(error))), [failure]);
+  return { ...planned, problem: useStore(failure) };
 }

@@ -38,7 +38,7 @@ export function ResetOffsets({
   /** Whether the group is a pipeline with state. */
   hasState: boolean;
 }) {
-  const [fields, bind] = useFields({ to: "", topic: "", mode: modes[0] });
+  const [fields, bind] = useFields({ to: "", topic: "", partition: "", mode: modes[0] });
   const path = url`/groups/${id}/seek`;
   const to = withZone(fields.to.trim());
   const isHandled = fields.mode === "Handled since";
@@ -53,6 +53,7 @@ export function ResetOffsets({
     to: isUndo ? { undo: true } : isHandled ? { handledAt: to } : to,
     skipUnread,
     topics: fields.topic ? [fields.topic] : undefined,
+    partitions: fields.partition ? [Number(fields.partition)] : undefined,
   };
   const planned = usePlan<SeekResult>({
     inputs: asked,
@@ -64,6 +65,8 @@ export function ResetOffsets({
     },
   });
   const seek = planned.plan;
+  const where = `${positionHint("")} ${skipUnread ? "A time may skip records that the group has not read." : ""}`;
+  const hint = isHandled ? "The group repeats what it has handled since, as in -40m." : where;
   return (
     <FormDialog
       title={`Reset offsets of ${id}`}
@@ -73,7 +76,7 @@ export function ResetOffsets({
       command={() => ({
         path: "group seek",
         args: [id],
-        flags: { ...target, topic: fields.topic, yes: seek !== undefined },
+        flags: { ...target, topic: fields.topic, partition: fields.partition, yes: seek !== undefined },
       })}
       onSubmit={planned.submit}
     >
@@ -85,15 +88,9 @@ export function ResetOffsets({
       )}
       <Segmented label="Kind of reset" options={modes} {...bind("mode")} />
       <div class="fields">
-        {!isUndo && (
-          <TextField
-            label={isHandled ? "Time" : "New position"}
-            required
-            hint={isHandled ? "The group repeats what it has handled since, as in -40m." : positionHint()}
-            {...bind("to")}
-          />
-        )}
+        {!isUndo && <TextField label={isHandled ? "Time" : "New position"} required hint={hint} {...bind("to")} />}
         <SelectField label="Topic" options={topics} {...bind("topic")} />
+        <TextField label="Partition" type="number" placeholder="All" {...bind("partition")} />
       </div>
       {planned.hasChanged && planChanged}
       {seek && (

@@ -122,7 +122,7 @@ function Records({ path, pathOf, topic, canResend, search, view, isNewestFirst, 
         </DialogButton>
       </div>
       <ProblemNotice problem={tail.problem ?? further.problem} />
-      {isMissing && <Notice tone="warn">Record {opened} is not in this topic. It may have been deleted.</Notice>}
+      {isMissing && <Notice tone="warn">Record {opened} is deleted, or a retry that only its reader gets.</Notice>}
       {page.warning && <Notice tone="warn">{sentence(page.warning)}</Notice>}
       <RecordTable
         rows={records}

@@ -11,8 +11,8 @@ export type Search = Readonly<Record<"from" | "partition" | "filter", string>>;
 /** Clears the parameters that lead from a search to one of its pages or records. */
 export const firstPage = { newer: undefined, older: undefined, before: undefined, record: undefined };
 
-export const positionHint = (): string =>
-  `start, end, an offset, offsets such as 0:17,2:40, -2h or a ${isUtc.value ? "UTC" : "local"} time.`;
+export const positionHint = (offsets = "offsets such as 0:17,2:40, "): string =>
+  `start, end, an offset, ${offsets}-2h or a ${isUtc.value ? "UTC" : "local"} time.`;
 export const filterExample = 'value.total > 100 && text.contains("EUR")';
 
 export const searchExample = "Text in the key or value, or CEL: value.total > 100";

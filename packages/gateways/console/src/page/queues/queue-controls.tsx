@@ -71,7 +71,7 @@ function RateLimit({ queue: { groupId, rateLimit } }: { queue: Queue }) {
     >
       <p>Limits the deliveries to all workers together, retries included.</p>
       <div class="fields">
-        <TextField label="Jobs" type="number" placeholder="No limit" {...bind("jobs")} />
+        <TextField label="Jobs" type="number" hint="Leave it empty for no limit." {...bind("jobs")} />
         <TextField label="Per" required hint="Such as 1s, 10m or 1h." {...bind("interval")} />
       </div>
     </FormDialog>

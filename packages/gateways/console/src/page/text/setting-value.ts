@@ -13,7 +13,7 @@ export function describeValue({ key, value, isSet }: Pick<Setting, "key" | "valu
   const number = Number(value);
   if (number >= Number.MAX_SAFE_INTEGER) return { words: "unlimited" };
   if (number === -1) return { raw: value, words: "unlimited" };
-  if (number >= 1_000 && key.endsWith(".ms")) return { raw: value, words: duration(number) };
+  if (number > 0 && key.endsWith(".ms")) return { raw: value, words: duration(number) };
   return number >= 1_024 && key.endsWith(".bytes") ? { raw: value, words: binaryBytes(number) } : { raw: value };
 }
 

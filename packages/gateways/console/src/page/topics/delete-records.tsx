@@ -54,7 +54,7 @@ export function DeleteRecords({ topic }: { topic: Topic }) {
       onSubmit={submit}
     >
       <div class="fields">
-        <TextField label="Before" required placeholder="-7d" hint={positionHint()} {...bind("before")} />
+        <TextField label="Before" required placeholder="-7d" hint={positionHint("")} {...bind("before")} />
         <SelectField
           label="Partition"
           options={topic.partitions.map(({ partition }) => String(partition))}

@@ -24,7 +24,7 @@ export function Settings({ kind, name }: Owner) {
   const columns = [
     column<Setting>("Setting", ({ key, about, sdkOption }) => (
       <>
-        <code>{key}</code> {sdkOption && <Badge tone="plain">{sdkOption}</Badge>}
+        <code>{key}</code> {sdkOption && <code class="muted">{sdkOption}</code>}
         <small>{about}</small>
       </>
     )),
@@ -63,7 +63,7 @@ function EditSetting({ kind, name, setting }: Owner & { setting: Setting }) {
   const { key, about, defaultValue } = setting;
   const { raw, words } = describeValue({ key, value: defaultValue, isSet: false });
   const [typed, setTyped] = useState(setting.isSet ? setting.value : "");
-  const value = typed.trim();
+  const value = typed.trim().replace(/^unlimited$/, "-1");
   const save = async () => {
     await request("PATCH", url`/${kind}s/${name}/settings`, { [key]: value || null });
     showToast(`Saved ${key}`);
@@ -79,7 +79,7 @@ function EditSetting({ kind, name, setting }: Owner & { setting: Setting }) {
       <p>{about}</p>
       <TextField
         label="Value"
-        placeholder={raw ?? words ?? ""}
+        placeholder={kind === "topic" ? (raw ?? words ?? "") : ""}
         hint="Leave it empty for the default."
         value={typed}
         onChange={setTyped}
