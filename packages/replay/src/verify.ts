@@ -30,7 +30,7 @@ interface VerifyOptions extends ResumableOptions, Omit<DiffOptions, "timestamps"
 /**
  * Compares a replay's target topic with its source range. Ignores newer source records and other
  * writers on the target. Timestamps are compared unless the target replaces them. With
- * `skipExpired`, a finished replay's record is no difference if retention has deleted its counterpart.
+ * `skipExpired`, a copied record is no difference if retention has deleted its counterpart.
  * @param spec as given to `runReplay`.
  * @throws {ReplayError} "not-found" if it has no checkpoint.
  */
@@ -70,22 +70,30 @@ export async function verifyReplay<T extends TopicRef>(
   const range = await withWholeTimeRange(replay, saved.range, copiesFrom, notes);
   const source = { ...(await readable(range)), filter: replay.filter };
   const target = { ...(await readable(outputRange(topic, state, partitions))), producerId, joinsKeys };
-  const canSkip = saved.isFinished && expiredCount(source) + expiredCount(target) > 0;
+  const canSkip = expiredCount(source) + expiredCount(target) > 0;
   if (canSkip && spec.skipExpired && states.length === saved.range.partitionCount && !joinsKeys) {
     // A filter counts the records that it cannot evaluate, so this extra pass needs its own.
     const filter = await filterOf(spec, options);
-    [source.range, target.range] = await commonTails(replay, { ...source, filter }, target);
+    [source.range, target.range] = await commonTails(replay, { ...source, filter }, target, saved.remaining);
   }
+  // The copy of a deleted record is no changed version of a later record of its key that has yet to be copied.
+  const pairsKeys = saved.isFinished || expiredCount(source) === 0;
   const report = await compare(replay, source, target, {
     ...options,
     timestamps: config["message.timestamp.type"] === "CreateTime",
-    countsAll: canSkip && spec.skipExpired,
+    countsAll: canSkip && spec.skipExpired && saved.isFinished,
+    pairsKeys,
   });
   notes.push(...report.notes);
+  if (!pairsKeys && report.extra > 0) notes.push("The copies of deleted records may count as extra.");
   if (canSkip && !report.equal) {
     if (!spec.skipExpired)
       notes.push("To compare only the records that both topics retain, add --skip-expired (skipExpired in code).");
-    else if (!report.orderChecked && isExplainedByRetention(report, source, target, saved.counts.written)) {
+    else if (
+      saved.isFinished &&
+      !report.orderChecked &&
+      isExplainedByRetention(report, source, target, saved.counts.written)
+    ) {
       const compared = report.sourceRecords - report.missing;
       const counts = { sourceRecords: compared, targetRecords: compared, missing: 0, extra: 0 };
       return { ...report, ...counts, equal: true, differences: [], notes };

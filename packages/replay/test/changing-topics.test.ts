@@ -175,3 +175,24 @@ test("a resume finds its place after retention has deleted the pieces of a split
     await replay();
     expect(await read("copy")).toEqual((await read("orders")).slice(stored));
   }));
+
+test.each([
+  { deleted: "orders", before: 30, partitions: 1, skipExpired: true, missing: 30, extra: 0 },
+  { deleted: "orders", before: 4, partitions: 1, skipExpired: true, missing: 50, extra: 0 },
+  { deleted: "copy", before: 4, partitions: 1, skipExpired: true, missing: 50, extra: 0 },
+  { deleted: "orders", before: 30, partitions: 1, skipExpired: false, missing: 30, extra: 10 },
+  { deleted: "orders", before: 30, partitions: 2, skipExpired: true, missing: 30, extra: 10 },
+])("verify of a stopped replay takes no deleted record for a changed one: %j", (given) =>
+  onStage(async ({ varve, ports, create, replay }) => {
+    const { deleted, before, partitions, skipExpired, missing, extra } = given;
+    await create("orders", orders(60), { partitions: 1 });
+    await create("copy", [], { partitions });
+    const stop = new AbortController();
+    const onProgress = ({ written }: { written: number }) => written >= 10 && stop.abort(new Error("stopped"));
+    await expect(replay({ rate: 0.5 }, { stop: stop.signal, onProgress })).rejects.toThrow("stopped");
+    await varve.admin.deleteRecords(deleted, [{ partition: 0, before: toOffset(before) }]);
+    const report = await verifyReplay(varve, { ...defaultSpec, skipExpired }, { ports });
+    expect(report).toMatchObject({ missing, extra, changed: 0 });
+    expect(report.notes.some((note) => note.includes("may count as"))).toBe(extra > 0);
+  }),
+);

@@ -60,6 +60,8 @@ interface CompareOptions extends DiffOptions {
   readonly sharedStartMs?: number | undefined;
   /** Whether every difference is counted, however often that reads both topics. */
   readonly countsAll?: boolean | undefined;
+  /** See `classify`. Default true. */
+  readonly pairsKeys?: boolean;
 }
 
 export async function compare(
@@ -68,7 +70,7 @@ export async function compare(
   given: Side,
   options: CompareOptions,
 ): Promise<DiffReport> {
-  const { timestamps = false, limit = 10 } = options;
+  const { timestamps = false, limit = 10, pairsKeys = true } = options;
   const window = Math.ceil(options.window ?? 50_000);
   checkPositive({ window });
   const orderChecked = source.range.partitionCount === given.range.partitionCount && !given.joinsKeys;
@@ -133,7 +135,7 @@ export async function compare(
     await using sources = new Lookahead(reread(source, buckets), recordCount(left, buckets));
     await using targets = new Lookahead(reread(target, buckets), recordCount(right, buckets));
     for await (const unmatched of align(sources, targets, window))
-      for (const index of classify(report, limit, ...unmatched)) decodable.push(index);
+      for (const index of classify(report, limit, pairsKeys, ...unmatched)) decodable.push(index);
   }
   await decodeExamples(context, report, decodable, [source.range, target.range]);
   return report;

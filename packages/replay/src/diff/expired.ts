@@ -13,13 +13,20 @@ export interface RetainedSide extends Side {
 /**
  * Narrows two ranges with equal partitions to the records that both retain. Retention deletes a
  * prefix, so the longer side loses its first records, but no more than the other has lost offsets.
+ * @param remaining the source offsets that the replay has yet to copy. They stay in the range, but have no counterparts.
  */
 export async function commonTails(
   context: Context,
   source: RetainedSide,
   target: RetainedSide,
+  remaining: readonly PartitionRange[],
 ): Promise<[TopicRange, TopicRange]> {
-  const [inSource, inTarget] = [await countRecords(context, source), await countRecords(context, target)];
+  const partitions = source.range.partitions.map((each, at) => {
+    const { from, until } = remaining[at]!;
+    return from < until ? { ...each, until: Math.max(each.from, from) } : each;
+  });
+  const inSource = await countRecords(context, { ...source, range: { ...source.range, partitions } });
+  const inTarget = await countRecords(context, target);
   const surplus = (partition: number) => inSource[partition]! - inTarget[partition]!;
   return [
     await skipRecords(context, source, (partition) => Math.min(surplus(partition), target.expired.get(partition) ?? 0)),

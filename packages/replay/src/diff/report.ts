@@ -66,11 +66,13 @@ export interface Unmatched {
 
 /**
  * Pairs up unmatched records, by the strongest evidence first, and adds them to the report.
+ * @param pairsKeys whether two records with the same key count as one changed record.
  * @returns the indexes of the new examples that may have a registered schema.
  */
 export function classify(
   report: DiffReport,
   limit: number,
+  pairsKeys: boolean,
   sources: readonly Unmatched[],
   targets: readonly Unmatched[],
 ): readonly number[] {
@@ -98,8 +100,8 @@ export function classify(
   }
 
   pair("reordered", ({ record }) => record.hash);
-  if (report.orderChecked) pair("changed", ({ record, gap }) => `${gap} ${record.keyHash}`);
-  pair("changed", ({ record }) => record.keyHash);
+  if (pairsKeys && report.orderChecked) pair("changed", ({ record, gap }) => `${gap} ${record.keyHash}`);
+  if (pairsKeys) pair("changed", ({ record }) => record.keyHash);
   for (const { record } of missing) count("missing", record, undefined);
   for (const { record } of extra) count("extra", undefined, record);
   return decodable;
