@@ -5,7 +5,7 @@ import type { GroupOffset } from "@varve/client";
 import { finishedOffsetsOf, isForeignCopy, remainingRepeats } from "@varve/client/tooling";
 import { failureOf, invariant, queueHeaders, uuidToText } from "@varve/model";
 import { sleep } from "@varve/runtime";
-import { noCounts, type Progress, saveCheckpoint } from "./checkpoint.ts";
+import { noCounts, type Progress, type ReplayCounts, saveCheckpoint } from "./checkpoint.ts";
 import type { Directory } from "./context.ts";
 import { ReplayError } from "./error.ts";
 import { type TopicRange, withoutExpired } from "./range.ts";
@@ -98,7 +98,9 @@ export class Repair {
     }
     const failed = (await this.#countLetters()) - letters;
     const warning = `During the repair, ${this.#target.group} has gained dead letters (${failed}). If they are records of the repair, their keys may be on an old value: fix the handler, and repeat the repair with restart (--restart).`;
-    return this.#save(directory, true, failed > 0 ? [warning] : []);
+    const outcome = await this.#save(directory, true, failed > 0 ? [warning] : []);
+    onProgress?.({ ...outcome.counts, total: this.#total, remaining: 0, timeLeftMs: 0 });
+    return outcome;
   }
 
   async #countLetters(): Promise<number> {
@@ -129,6 +131,12 @@ export class Repair {
 
   get #total(): number {
     return this.counts.selected + this.counts.later;
+  }
+
+  /** Splits the records that are done into those handled again and those that a queue has passed over. */
+  #countsOf(done: number): ReplayCounts {
+    const filtered = Math.min(done, this.#state.handOver?.skipped ?? 0);
+    return { ...noCounts, written: done - filtered, filtered };
   }
 
   #offsets(): Promise<readonly GroupOffset[]> {
@@ -172,7 +180,7 @@ export class Repair {
       if (total - remaining !== written) movedMs = nowMs;
       written = total - remaining;
       const timeLeftMs = written > before ? (remaining * (nowMs - startMs)) / (written - before) : undefined;
-      onProgress?.({ ...noCounts, written, total, remaining, timeLeftMs });
+      onProgress?.({ ...this.#countsOf(written), total, remaining, timeLeftMs });
       if (nowMs - movedMs >= stalledMs) {
         movedMs = nowMs;
         onWait?.(
@@ -196,8 +204,7 @@ export class Repair {
   }
 
   async #save(directory: Directory | undefined, isFinished: boolean, warnings: string[] = []): Promise<Outcome> {
-    const filtered = Math.min(this.#total, this.#state.handOver?.skipped ?? 0);
-    const counts = { ...noCounts, written: isFinished ? this.#total - filtered : 0, filtered };
+    const counts = { ...this.#countsOf(this.#total), ...(!isFinished && { written: 0 }) };
     const range = this.#range;
     const remaining = range.partitions.map((one) => (this.#state.isGiven ? { ...one, from: one.until } : one));
     const step = { state: this.#state, chunks: [] };

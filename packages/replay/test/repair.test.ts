@@ -295,3 +295,13 @@ test("after a member's own seek, the next member skips nothing", () =>
     expect((await Array.fromAsync(consume())).map(numberOf)).toEqual([2, 3]);
     await running;
   }));
+
+test("a repair's last progress has its final counts", () =>
+  onStage(async (stage) => {
+    await stage.create("orders", mixed, { partitions: 1 });
+    await using _billing = start(stage);
+    await caughtUp(stage);
+    const reports: unknown[] = [];
+    await stage.replay(repair, { onProgress: (progress) => reports.push(progress) });
+    expect(reports.at(-1)).toMatchObject({ total: 3, written: 3, remaining: 0 });
+  }));
