@@ -1,5 +1,6 @@
 // The replay routes: runs, their owners and limits, and diffs.
 
+import { setTimeout } from "node:timers/promises";
 import type { Varve } from "@varve/client";
 import { startCluster, type TestCluster } from "@varve/testing";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -249,4 +250,53 @@ test("a group as target is repaired, and a cancel reaches the group", async () =
   expect((await read()).map((record) => record.json().id).sort()).toEqual([0, 1, 2]);
   await expect.poll(() => runOf(call, id), patiently).toMatchObject({ state: "finished" });
   expect((await call("POST /v1/replays", { ...spec, to: { group: "billing", topic: "copy" } })).status).toBe(400);
+});
+
+test("a finished and a cancelled repair count what the group has handled", async () => {
+  await varve.admin.createTopic({ name: "fees", partitions: 1 });
+  await varve.send(
+    "fees",
+    Array.from({ length: 100 }, (_, id) => ({ key: `k${id}`, value: `${id}` })),
+  );
+  const options = { group: "charging", from: "earliest" } as const;
+  const read = () => Array.fromAsync(varve.consume("fees", { ...options, until: "end" }));
+  const start = async (filter: string) => {
+    const { json } = await call("POST /v1/replays", { topic: "fees", to: { group: "charging" }, filter });
+    await expect.poll(async () => (await varve.admin.groups.lag("charging")).lag, patiently).toBeGreaterThan(0);
+    return json;
+  };
+  await read();
+  const few = await start("value < 4");
+  expect(few.progress).toMatchObject({ total: 4, remaining: 4 });
+  await read();
+  await expect.poll(async () => (await runOf(call, few.id)).state, patiently).toBe("finished");
+  expect((await runOf(call, few.id)).progress).toMatchObject({ written: 4, remaining: 0 });
+
+  const { id } = await start("true");
+  let handled = 0;
+  // The group commits only when the cancel takes its partition away.
+  const run = varve.run("fees", { ...options, commitIntervalMs: 600_000 }, async () => {
+    await setTimeout(200);
+    handled += 1;
+  });
+  await expect.poll(() => handled, patiently).toBeGreaterThan(1);
+  const { progress } = (await call(`POST /v1/replays/${id}/cancel`)).json;
+  run.close();
+  await run;
+  expect(progress).toMatchObject({ written: handled, remaining: 100 - handled });
+});
+
+test("a cancelled repair says how many records the group still gets", async () => {
+  await varve.admin.createTopic({ name: "rates", partitions: 1 });
+  await varve.send(
+    "rates",
+    ["1", "2", "3"].map((value) => ({ key: "a", value })),
+  );
+  await Array.fromAsync(varve.consume("rates", { group: "rating", from: "earliest", until: "end" }));
+  const { id } = (await call("POST /v1/replays", { topic: "rates", to: { group: "rating" } })).json;
+  await expect.poll(async () => (await varve.admin.groups.lag("rating")).lag, patiently).toBe(3);
+  expect((await call(`POST /v1/replays/${id}/cancel`)).json).toMatchObject({
+    progress: { written: 0, remaining: 3 },
+    warnings: [expect.stringContaining("still gets 1 of the remaining records")],
+  });
 });

@@ -93,6 +93,8 @@ export const replayStartSchema = object(required, { ...requestOptions, plan });
 
 export const replayParams = object({ id: text("The replay's id.", { minLength: 1 }) });
 
+export const replayResumeQuery = object({}, { skipExpired: rangeOptions.skipExpired });
+
 export type ReplayRun = Static<typeof replayRunSchema>;
 export const replayRunSchema = object(
   {
@@ -104,7 +106,7 @@ export const replayRunSchema = object(
     startedMs: integer(),
     endedMs: nullable(integer()),
     progress: object({
-      total: integer("Offsets in the range."),
+      total: integer("Offsets in the range. With a group: the records that it gets again."),
       remaining: integer(),
       written: integer(
         "Records that the target has acknowledged. If the run has ended and cannot resume, it may hold more.",

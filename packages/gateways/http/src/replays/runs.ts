@@ -4,7 +4,9 @@
 import { compileBoundedFilter } from "@varve/gateway";
 import { ClusterError, uuidToText } from "@varve/model";
 import {
+  cancelRepair,
   type HeldCheckpoint,
+  ReplayError,
   type ReplayOptions,
   type ReplayPlan,
   type ReplayProgress,
@@ -31,9 +33,9 @@ export interface Run {
   /** The user, as logged in at the latest start or resume. */
   owner: Principal;
   holder: string;
-  /** The replay request, as the caller sent it. */
-  readonly request: ReplayRequest;
-  readonly spec: ReplaySpec;
+  /** The replay request, as the caller sent it. A resume may add `skipExpired`. */
+  request: ReplayRequest;
+  spec: ReplaySpec;
   readonly held: HeldCheckpoint;
   readonly startedMs: number;
   state: "running" | "finished" | "failed" | "cancelled";
@@ -56,6 +58,13 @@ interface Execution {
 
 export function canResume({ state, held }: Run): boolean {
   return (state === "cancelled" || state === "failed") && held.isInDoubt === false;
+}
+
+/** The advice that differs once a replay has begun, since its range is fixed by then. */
+function adviceAfterStart({ plan, held }: Run) {
+  if (plan === undefined) return {};
+  if (held.isInDoubt === false) return { expired: "To continue without these records, resume with skipExpired." };
+  return { expired: "Start a new replay with a later start, or one that skips deleted records." };
 }
 
 /** Bounds what one caller's replay costs this node. */
@@ -104,30 +113,40 @@ export class ReplayRuns {
   }
 
   /** Continues a replay after its last written record. Resolves and throws like `start`. */
-  async resume(caller: Caller, run: Run): Promise<Run> {
-    if (canResume(run)) return this.#launch(caller, run);
+  async resume(caller: Caller, run: Run, skipExpired: boolean | undefined): Promise<Run> {
+    if (canResume(run)) return this.#launch(caller, run, skipExpired);
     throw new HttpError(409, "INVALID_REQUEST", `this replay is ${run.state}, and cannot be resumed`, {
       advice: "A diff shows what the target has.",
     });
   }
 
-  /** Cancels a replay, and resolves when it has ended. */
-  async cancel(run: Run): Promise<void> {
+  /** Cancels a replay, also in the group that it repairs, and resolves when it has ended. */
+  async cancel(caller: Caller, run: Run): Promise<void> {
     const running = this.#running.get(run);
     if (running === undefined) return;
     running.stop.abort(cancellation);
     const timer = this.#context.gateway.ports.clock.setTimer(replayStopMsMax, () => running.abort.abort(cancellation));
     await running.ending;
     timer.cancel();
+    if ("group" in run.spec.to) await cancelInGroup(caller, run, run.spec.to.group);
   }
 
-  #launch({ holder, principal: owner, expiresMs = Number.POSITIVE_INFINITY }: Caller, run: Run): Promise<Run> {
+  #launch(
+    { holder, principal: owner, expiresMs = Number.POSITIVE_INFINITY }: Caller,
+    run: Run,
+    skipExpired?: boolean,
+  ): Promise<Run> {
     this.#admit(holder);
+    if (skipExpired)
+      [run.request, run.spec] = [
+        { ...run.request, skipExpired },
+        { ...run.spec, skipExpired },
+      ];
     const execution = { stop: new AbortController(), abort: new AbortController() };
     const planned = Promise.withResolvers<Run>();
     this.#runs.add(Object.assign(run, { owner, holder, state: "running", endedMs: undefined, error: undefined }));
     const ending = this.#execute(run, execution, expiresMs, () => planned.resolve(run))
-      .catch(rethrowAsProblem)
+      .catch((error: unknown) => rethrowAsProblem(error, adviceAfterStart(run)))
       .then(
         () => this.#end(run, undefined),
         (error: unknown) => {
@@ -236,4 +255,27 @@ export class ReplayRuns {
     const [most] = [...Map.groupBy(ended, ({ owner }) => owner.user).values()].sort((a, b) => b.length - a.length);
     this.#runs.delete(most![0]!);
   }
+}
+
+/** Cancels a repair, and corrects its progress: a group's commits lag behind its handlers until the cancel. */
+async function cancelInGroup(caller: Caller, run: Run, group: string): Promise<void> {
+  const repair = { topic: run.spec.topic, group };
+  const { dropped, remaining } = await cancelRepair(await caller.client(), repair, { signal: caller.signal }).catch(
+    (error: unknown) =>
+      error instanceof ReplayError && error.kind === "not-found"
+        ? { dropped: 0, remaining: 0 }
+        : rethrowAsProblem(error),
+  );
+  if (remaining > 0) {
+    const warning = `${group} still gets ${remaining} of the remaining records, so that no key ends on an old value.`;
+    run.warnings = [...(run.warnings ?? []), warning];
+  }
+  // Before the first progress, the group may not have had the repair.
+  if (run.progress === undefined) return;
+  const handled = Math.max(0, run.progress.remaining - dropped - remaining);
+  run.progress = {
+    ...run.progress,
+    written: run.progress.written + handled,
+    remaining: run.progress.remaining - handled,
+  };
 }

@@ -37,8 +37,12 @@ const problems: { readonly [Kind in ReplayErrorKind]?: readonly [status: number,
   rejected: [400, "INVALID_RECORD", "Change the target's settings, or leave the record out with a filter."],
 };
 
-export function rethrowAsProblem(error: unknown): never {
+/** @param adviceByKind replaces the usual advice for some kinds of error. */
+export function rethrowAsProblem(
+  error: unknown,
+  adviceByKind: { readonly [Kind in ReplayErrorKind]?: string } = {},
+): never {
   if (!(error instanceof ReplayError)) throw error;
   const [status, code, advice] = problems[error.kind] ?? badRequest;
-  throw new HttpError(status, code, error.message, { advice });
+  throw new HttpError(status, code, error.message, { advice: adviceByKind[error.kind] ?? advice });
 }

@@ -1,6 +1,7 @@
 // /v1/replays: plan, start, follow, cancel and resume replays. The target is a topic or a group.
 
-import { cancelRepair, planReplay, ReplayError, type ReplaySpec } from "@varve/replay";
+import { ClusterError } from "@varve/model";
+import { planReplay, type ReplaySpec } from "@varve/replay";
 import {
   array,
   object,
@@ -8,6 +9,7 @@ import {
   replayParams,
   replayPlanRequestSchema,
   replayPlanSchema,
+  replayResumeQuery,
   replayRunSchema,
   replayStartSchema,
   responses,
@@ -46,8 +48,9 @@ export function replayRoutes(app: App, context: AppContext): void {
 
   function describe(run: Run) {
     const { id, request, plan, state, startedMs, endedMs, progress, warning, warnings = [], error, held } = run;
-    const { total, remaining } = plan!;
-    const totals = progress ?? { total, remaining, written: 0, bytes: 0, filtered: 0, expired: 0 };
+    const { repeats } = plan!;
+    const total = repeats === undefined ? plan!.total : repeats.selected + repeats.later;
+    const totals = progress ?? { total, remaining: total, written: 0, bytes: 0, filtered: 0, expired: 0 };
     const timeLeftMs = state === "running" ? (progress?.timeLeftMs ?? null) : null;
     const details = { progress: { ...totals, timeLeftMs }, warning: warning ?? null, warnings, error: error ?? null };
     return {
@@ -127,21 +130,23 @@ export function replayRoutes(app: App, context: AppContext): void {
     { schema: { operationId: "cancelReplay", summary: "Stop a replay; what it has written stays", ...oneRun } },
     async ({ caller, params: { id } }) => {
       const run = find(caller, id);
-      const { topic, to } = run.request;
-      const group = run.state === "running" ? to.group : undefined;
-      await runs.cancel(run);
-      if (group === undefined) return describe(run);
-      await cancelRepair(await caller.client(), { topic, group }, { signal: caller.signal }).catch((error: unknown) => {
-        if (!(error instanceof ReplayError && error.kind === "not-found")) rethrowAsProblem(error);
-      });
+      await runs.cancel(caller, run);
       return describe(run);
     },
   );
 
   app.post(
     "/v1/replays/:id/resume",
-    { schema: { operationId: "resumeReplay", summary: "Continue a stopped replay into a topic", ...oneRun } },
-    async ({ caller, params: { id } }) => describe(await runs.resume(caller, find(caller, id))),
+    {
+      schema: {
+        operationId: "resumeReplay",
+        summary: "Continue a stopped replay into a topic",
+        querystring: replayResumeQuery,
+        ...oneRun,
+      },
+    },
+    async ({ caller, params: { id }, query }) =>
+      describe(await runs.resume(caller, find(caller, id), query.skipExpired)),
   );
 
   diffRoutes(app, context, find);
@@ -149,10 +154,9 @@ export function replayRoutes(app: App, context: AppContext): void {
 
 function toTarget(caller: Caller, { topic, group, newKeys }: ReplayRequest["to"]): ReplaySpec["to"] {
   if (group !== undefined && topic === undefined) return { group, newKeys };
-  if (topic === undefined || group !== undefined || newKeys)
-    throw new HttpError(400, "INVALID_REQUEST", "to needs either a topic or a group", {
-      advice: "newKeys needs a group.",
-    });
+  if (topic === undefined || group !== undefined)
+    throw new ClusterError("INVALID_REQUEST", "a replay needs one target: either a topic or a group");
+  if (newKeys) throw new ClusterError("INVALID_REQUEST", "newKeys needs a group");
   // A run would create the target before a broker denies these.
   for (const operation of ["write", "describe-configs"] as const)
     requirePermission(caller, operation, { type: "topic", name: topic });
