@@ -1,8 +1,11 @@
 // The console's replays and diffs, in a browser against three nodes.
 
+import { execFile } from "node:child_process";
 import { setTimeout } from "node:timers/promises";
+import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 import { patience, startBrowser } from "../../../../../test/support/clients/browser.ts";
+import { bareEnvironment, varve as program } from "../../../../../test/support/processes/server-process.ts";
 import { orders, startNodes } from "./cluster.ts";
 
 const { varve, supervisor, url } = await startNodes();
@@ -123,6 +126,8 @@ test("a running group is repaired", async () => {
   await screen.click("Run replay");
   await screen.sees("finished");
   expect(offsets).toEqual([0, 1, 2, 0, 2]);
+  expect(await screen.figure("Written")).toBe("2");
+  expect(await screen.figure("Remaining")).toBe("0");
   run.close();
   await run;
 });
@@ -139,6 +144,71 @@ test("a range with deleted records runs once the user chooses to skip them", asy
   await screen.click("Run replay");
   await screen.sees("finished");
   expect(await screen.figure("Written")).toBe("3");
+});
+
+test("a replay that a deletion has failed resumes once the user chooses to skip the records", async () => {
+  await varve.admin.createTopic({ name: "purged", partitions: 1 });
+  await varve.send("purged", orders(60));
+  const screen = await open("/replay?source=purged&target=purged.copy&rate=2", /409/);
+  await screen.click("Plan");
+  await screen.click("Run replay");
+  await expect.poll(() => screen.figure("Written"), patience).not.toBe("0");
+  await screen.click("Stop replay");
+  await screen.sees("cancelled");
+  const written = await sizeOf("purged.copy");
+  await varve.admin.deleteRecords("purged", [{ partition: 0, before: 58 }]);
+  await screen.click("Resume replay");
+  await screen.sees("To continue without these records, choose “Skip deleted records”.");
+  await screen.screenshotWidths("replay-failed");
+  await screen.click("Skip deleted records");
+  await screen.sees("finished");
+  expect(await screen.figure("Written")).toBe(`${written + 2}`);
+  expect(await screen.figure("Skipped")).toBe(`${58 - written}`);
+  expect(await screen.copy("Copy as CLI")).toContain("--skip-expired");
+});
+
+test.each([
+  { source: "since", range: "from=-1h", count: 4 },
+  { source: "between", range: "from=-1h&until=-1m&filter=offset == 1 || offset > 1", count: 2 },
+])("the commands of a plan and of its run select the plan's records, with $range", async ({ source, range, count }) => {
+  await varve.admin.createTopic({ name: source, partitions: 1 });
+  const aged = (minutes: number) => ({ value: "{}", timestamp: Date.now() - minutes * 60_000 });
+  await varve.send(source, [90, 30, 80, 20, 0].map(aged));
+  const screen = await open(`/replay?source=${source}&target=${source}.copy&${range}`);
+  await screen.click("Plan");
+  await screen.sees("Plan: up to");
+  await varve.send(source, aged(10));
+  const planned = await screen.copy("Copy as CLI");
+  await screen.click("Run replay");
+  await screen.sees("finished");
+  expect(await screen.figure("Written")).toBe(`${count}`);
+  const command = await screen.copy("Copy as CLI");
+  expect(planned.replace(" --yes", "")).toBe(command);
+  const script = `varve() { "${process.execPath}" "${program}" "$@"; }\n${command} --count || true`;
+  const { stdout } = await promisify(execFile)("sh", ["-c", script], { env: bareEnvironment() });
+  expect(stdout).toMatch(new RegExp(`Matches +${count} records`));
+});
+
+test("a repair's advice names the console's controls, and its cancel says what it does", async () => {
+  await varve.admin.createTopic({ name: "refunds", partitions: 1 });
+  await varve.send("refunds", orders(5));
+  await Array.fromAsync(varve.consume("refunds", { group: "refunding", from: "earliest", until: "end" }));
+  const screen = await open("/replay?source=refunds&group=refunding&target=both&keys=Renew", /400/);
+  await screen.click("Plan");
+  await screen.sees("A replay needs one target: either a topic or a group.");
+  expect(await screen.page.getByRole("alert").textContent()).not.toContain("newKeys");
+  await screen.fill({ "Target topic": "" });
+  await screen.click("Keep");
+  await screen.click("Plan");
+  await screen.sees("skips them; “Renew” changes that.");
+  await screen.click("Run replay");
+  await expect.poll(async () => (await varve.admin.groups.lag("refunding")).lag, patience).toBe(5);
+  await screen.click("Cancel repair");
+  await screen.sees("cannot be resumed");
+  await screen.screenshotWidths("replay-cancel-repair");
+  await screen.click("Cancel repair");
+  await screen.sees("cancelled");
+  await expect.poll(async () => (await varve.admin.groups.lag("refunding")).lag, patience).toBe(0);
 });
 
 test("a stopped replay shows what it has written and where, and resumes there", async () => {

@@ -10,7 +10,7 @@ import { plural } from "../text/format.ts";
 import { optionalNumber, Segmented, TextField } from "../ui/controls.tsx";
 import { Card } from "../ui/page.tsx";
 import { Notes, ProblemNotice } from "../ui/states.tsx";
-import { replayCommand, targetName } from "./commands.ts";
+import { replayCommand, targetName, withPlannedRange } from "./commands.ts";
 import { PlanScope, PlanTable } from "./plan-table.tsx";
 import { SelectionForm, useSelection } from "./selection-form.tsx";
 
@@ -37,7 +37,7 @@ export function NewReplay() {
         }
         submitLabel="Plan"
         action={useAction()}
-        command={() => replayCommand(spec, plan !== undefined)}
+        command={() => replayCommand(plan ? withPlannedRange(spec, plan) : spec, plan !== undefined)}
         onSubmit={() => makePlan().then(show)}
       >
         {fields.group === "" ? (

@@ -8,9 +8,10 @@ import { useAction } from "../api/use-action.ts";
 import { useResource } from "../api/use-resource.ts";
 import { count, duration } from "../text/format.ts";
 import { CopyCli } from "../ui/copy-cli.tsx";
+import { DialogButton, FormDialog } from "../ui/dialog.tsx";
 import { Badge, Card, Figures, PageHeader } from "../ui/page.tsx";
 import { Loaded, Notes, Notice, ProblemNotice } from "../ui/states.tsx";
-import { replayCommand, targetName } from "./commands.ts";
+import { replayCommand, targetName, withPlannedRange } from "./commands.ts";
 import { DiffResult } from "./compare.tsx";
 import { PlanScope, PlanTable } from "./plan-table.tsx";
 
@@ -37,6 +38,7 @@ export function RunScreen({ id }: { id: string }) {
       {label}
     </button>
   );
+  const post = (path: string) => () => request("POST", `${url`/replays/${id}`}/${path}`);
   const compare = async () =>
     setCompared({ endedMs: run!.endedMs, diff: await preview(url`/replays/${id}/diff`, undefined) });
   return (
@@ -46,9 +48,17 @@ export function RunScreen({ id }: { id: string }) {
         parent="Replay"
         badge={run && <RunState run={run} />}
       >
-        {run && <CopyCli command={() => replayCommand(run.spec, false)} />}
-        {run?.state === "running" && button("Stop replay", () => request("POST", url`/replays/${id}/cancel`))}
-        {run?.canResume && button("Resume replay", () => request("POST", url`/replays/${id}/resume`))}
+        {run && <CopyCli command={() => replayCommand(withPlannedRange(run.spec, run.plan), false)} />}
+        {run?.state === "running" &&
+          (run.spec.to.group === undefined ? (
+            button("Stop replay", post("cancel"))
+          ) : (
+            <CancelRepair spec={run.spec} onSubmit={post("cancel")} />
+          ))}
+        {run?.canResume &&
+          (run.error?.code === "OFFSET_OUT_OF_RANGE"
+            ? button("Skip deleted records", post("resume?skipExpired=true"))
+            : button("Resume replay", post("resume")))}
         {run?.nextOffsets && hasEnded && button("Diff with source", compare, "primary")}
       </PageHeader>
       <ProblemNotice problem={action.problem ?? run?.error} />
@@ -60,8 +70,28 @@ export function RunScreen({ id }: { id: string }) {
   );
 }
 
+function CancelRepair({ spec: { topic, to }, onSubmit }: { spec: ReplayRun["spec"]; onSubmit(): Promise<unknown> }) {
+  return (
+    <DialogButton label="Cancel repair">
+      <FormDialog
+        title={`Cancel the repair of ${to.group}?`}
+        submitLabel="Cancel repair"
+        closeLabel="Keep running"
+        isDestructive
+        command={() => ({ path: "replay cancel", args: [topic], flags: { "to-group": to.group } })}
+        onSubmit={onSubmit}
+      >
+        <p>
+          Of the remaining records, {to.group} gets only those without which a key would end on an old value. A
+          cancelled repair cannot be resumed.
+        </p>
+      </FormDialog>
+    </DialogButton>
+  );
+}
+
 function Run({ run }: { run: ReplayRun }) {
-  const { written, filtered, remaining, timeLeftMs } = run.progress;
+  const { written, filtered, expired, remaining, timeLeftMs } = run.progress;
   const timeLeft = duration(run.state === "running" ? timeLeftMs : null);
   return (
     <>
@@ -74,6 +104,7 @@ function Run({ run }: { run: ReplayRun }) {
         figures={{
           Written: count(written),
           "Filtered out": count(filtered),
+          ...(expired > 0 && { Skipped: count(expired) }),
           Remaining: count(remaining),
           "Time left": timeLeft,
         }}

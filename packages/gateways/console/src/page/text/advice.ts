@@ -17,6 +17,16 @@ const controls = {
   "--skip-unread (skipUnread)": "“Skip ahead”",
   "run `varve txn abort`": "abort it there",
   "`varve cluster balance --set-throttle`": "“Change throttle” on `varve cluster nodes`",
+  "leave out newKeys (--new-keys)": "choose “Keep”",
+  "newKeys (--new-keys)": "“Renew”",
+  " with restart (--restart)": "",
+  "resume with skipExpired": "choose “Skip deleted records”",
+  "or deleteRecords": "or “Delete records”",
+  "Restart the replay": "Start a new replay",
+  "A restart of the replay": "A new replay",
+  " or `varve replay run`": "",
+  ", or use `varve replay plan --count`": "",
+  " or fewer partitions, or use `varve replay diff`": "",
 };
 
 /** The title of the screen that does what a command does, if there is one. */
@@ -25,5 +35,7 @@ export function screenOf(command: string): string | undefined {
 }
 
 export function withControls(text: string): string {
-  return Object.entries(controls).reduce((result, [option, control]) => result.replace(option, control), text);
+  return Object.entries(controls)
+    .reduce((result, [option, control]) => result.replace(option, control), text)
+    .replace(/run `varve replay cancel [^`]+`/, "cancel it under “Runs” if you started it here");
 }
