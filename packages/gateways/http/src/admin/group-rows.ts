@@ -16,11 +16,7 @@ export async function withLag(
   groups: readonly GroupSummary[],
   lastKnown: boolean,
 ): Promise<readonly GroupRow[]> {
-  const lags = await knownLags.of(
-    caller,
-    groups.map(({ groupId }) => groupId),
-    lastKnown,
-  );
+  const lags = await knownLags.of(caller, groups, lastKnown);
   return groups.map((group) => ({ ...group, lag: null, topics: [], ...lags.get(group.groupId) }));
 }
 
@@ -41,11 +37,7 @@ export async function lettersOf(
       ? { groupId, deadLetterTopic }
       : [],
   );
-  const counts = await knownLetters.of(
-    caller,
-    named.map(({ groupId }) => groupId),
-    lastKnown,
-  );
+  const counts = await knownLetters.of(caller, named, lastKnown);
   return named
     .flatMap((group) => {
       const { count = 0, isExact = false } = counts.get(group.groupId) ?? {};

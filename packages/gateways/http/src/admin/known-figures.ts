@@ -40,7 +40,7 @@ export class KnownFigures<Figures extends object> {
    */
   async of(
     caller: Caller,
-    groupIds: readonly string[],
+    groups: readonly { readonly groupId: string }[],
     lastKnown: boolean,
   ): Promise<ReadonlyMap<string, Figures & { figuresAgeMs?: number }>> {
     const varve = await caller.client();
@@ -49,6 +49,7 @@ export class KnownFigures<Figures extends object> {
     this.#byClient.set(varve, known);
     for (const [groupId, { atMs }] of known) if (clock.monotonicMs() - atMs > knownFiguresMsMax) known.delete(groupId);
     // Describing the cluster lists all groups. Asking for the others would fill the audit log on each poll.
+    const groupIds = groups.map(({ groupId }) => groupId);
     const allowed = groupIds.filter((name) => caller.permissions.allows("describe", { type: "group", name }));
     const measuredMs = (groupId: string) => known.get(groupId)?.atMs ?? -1;
     allowed.sort((one, other) => measuredMs(one) - measuredMs(other));

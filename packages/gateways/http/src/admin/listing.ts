@@ -7,11 +7,13 @@ import { listMeasureMs } from "./limits.ts";
 
 const concurrentMeasurements = 8;
 
+type Page<Row> = { readonly rows: readonly Row[]; readonly total: number; readonly next: string | null };
+
 export function pageOf<Row>(
   all: readonly Row[],
   idOf: (row: Row) => string,
   { search, after, limit }: ListQuery,
-): { readonly rows: readonly Row[]; readonly total: number; readonly next: string | null } {
+): Page<Row> {
   const wanted = search.toLowerCase();
   const matches = all.filter((row) => idOf(row).toLowerCase().includes(wanted));
   const rest = matches.filter((row) => idOf(row) > after);
@@ -20,6 +22,13 @@ export function pageOf<Row>(
     total: matches.length,
     next: rest.length > limit ? idOf(rest[limit - 1]!) : null,
   };
+}
+
+/** Like `pageOf`, for rows that are not yet in the order of their ids. */
+export function sortedPageOf<Row>(all: readonly Row[], idOf: (row: Row) => string, query: ListQuery): Page<Row> {
+  const sorted = all.map((row) => ({ id: idOf(row), row })).sort((one, other) => (one.id < other.id ? -1 : 1));
+  const { rows, ...page } = pageOf(sorted, ({ id }) => id, query);
+  return { rows: rows.map(({ row }) => row), ...page };
 }
 
 /**
@@ -34,7 +43,7 @@ export async function measuredPageOf<Listed extends { readonly groupId: string }
   query: ListQuery & { readonly descending: boolean },
   measure: (rows: readonly Listed[]) => Promise<readonly Row[]>,
   rank: ((row: Row) => number | null) | undefined,
-): Promise<ReturnType<typeof pageOf<Row>>> {
+): Promise<Page<Row>> {
   const { search, after, limit, descending } = query;
   const idOf = ({ groupId }: Listed) => groupId;
   if (rank === undefined && !descending) {

@@ -29,11 +29,7 @@ export async function withFigures(
   queues: readonly Pick<QueueRow, "groupId" | "memberCount">[],
   lastKnown: boolean,
 ): Promise<readonly QueueRow[]> {
-  const rows = await knownRows.of(
-    caller,
-    queues.map(({ groupId }) => groupId),
-    lastKnown,
-  );
+  const rows = await knownRows.of(caller, queues, lastKnown);
   return queues.map((queue) => rows.get(queue.groupId) ?? { ...queue, ...unknownRow, ...unknownFigures });
 }
 

@@ -22,8 +22,7 @@ import {
   text,
 } from "@varve/rest-api";
 import { listRowsMax } from "../admin/limits.ts";
-import { pageOf } from "../admin/listing.ts";
-import { sortedBy } from "../admin/sorted-by.ts";
+import { sortedPageOf } from "../admin/listing.ts";
 import type { App } from "../context.ts";
 
 const tags = ["security"];
@@ -60,8 +59,8 @@ export function aclRoutes(app: App): void {
         { signal: caller.signal },
       );
       const wanted = all.filter((acl) => query.user === undefined || appliesTo(acl, query.user));
-      const { rows, ...page } = pageOf(sortedBy(wanted, idOf), ({ id }) => id, query);
-      return { acls: rows.map(({ row }) => ({ ...row, problem: newAclProblem(row) })), ...page };
+      const { rows, ...page } = sortedPageOf(wanted, idOf, query);
+      return { acls: rows.map((row) => ({ ...row, problem: newAclProblem(row) })), ...page };
     },
   );
 

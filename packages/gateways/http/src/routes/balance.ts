@@ -16,6 +16,12 @@ import type { App } from "../context.ts";
 
 const tags = ["cluster"];
 const path = "/v1/cluster/balance";
+const statusResponse = responses({ 200: object({ status: nullable(balanceStatusSchema) }) });
+
+/** The response to a change of the running plan. */
+async function statusAfter<Status>(change: Promise<Status>) {
+  return { status: (await change.catch(ignoring("NO_REASSIGNMENT_IN_PROGRESS"))) ?? null };
+}
 
 export function balanceRoutes(app: App): void {
   app.get(
@@ -25,7 +31,7 @@ export function balanceRoutes(app: App): void {
         operationId: "describeBalance",
         summary: "Describe the running or last balance or decommission",
         tags,
-        response: responses({ 200: object({ status: nullable(balanceStatusSchema) }) }),
+        response: statusResponse,
       },
     },
     async ({ caller }) => {
@@ -73,13 +79,12 @@ export function balanceRoutes(app: App): void {
         summary: "Change the rate of the running plan; the status is null if there is none",
         tags,
         body: object({ throttleBytesPerSecond: throttleSchema }),
-        response: responses({ 200: object({ status: nullable(balanceStatusSchema) }) }),
+        response: statusResponse,
       },
     },
     async ({ caller, body }) => {
       const { balancing } = (await caller.client()).admin;
-      const change = balancing.setThrottle(body.throttleBytesPerSecond, { signal: caller.signal });
-      return { status: (await change.catch(ignoring("NO_REASSIGNMENT_IN_PROGRESS"))) ?? null };
+      return statusAfter(balancing.setThrottle(body.throttleBytesPerSecond, { signal: caller.signal }));
     },
   );
 
@@ -90,16 +95,12 @@ export function balanceRoutes(app: App): void {
         operationId: "cancelBalance",
         summary: "Cancel the running plan; the status is null if there is none",
         tags,
-        response: responses({ 200: object({ status: nullable(balanceStatusSchema) }) }),
+        response: statusResponse,
       },
     },
     async ({ caller }) => {
       const { admin } = await caller.client();
-      return {
-        status:
-          (await admin.balancing.cancel({ signal: caller.signal }).catch(ignoring("NO_REASSIGNMENT_IN_PROGRESS"))) ??
-          null,
-      };
+      return statusAfter(admin.balancing.cancel({ signal: caller.signal }));
     },
   );
 }

@@ -40,6 +40,7 @@ const pageFields = {
 };
 const pageQuery = object({}, pageFields);
 const page = { tags, params: queueParams, response: responses({ 200: serialized(jobPageSchema) }) };
+const letters = { tags, params: queueParams, querystring: object({}, { deadLetterTopic: deadLetterTopicName }) };
 
 export function queueJobRoutes(app: App, { memory }: AppContext): void {
   const slots = new ReadSlots();
@@ -118,9 +119,7 @@ export function queueJobRoutes(app: App, { memory }: AppContext): void {
       schema: {
         operationId: "countDeadLetters",
         summary: "Count the dead letters of a queue or a consumer group that are neither redriven nor discarded",
-        tags,
-        params: queueParams,
-        querystring: object({}, { deadLetterTopic: deadLetterTopicName }),
+        ...letters,
         response: responses({ 200: deadLetterCountSchema }),
       },
     },
@@ -136,9 +135,7 @@ export function queueJobRoutes(app: App, { memory }: AppContext): void {
       schema: {
         operationId: "groupDeadLetters",
         summary: "Group the first 1,000 outstanding dead letters by their error",
-        tags,
-        params: queueParams,
-        querystring: object({}, { deadLetterTopic: deadLetterTopicName }),
+        ...letters,
         response: responses({ 200: deadLetterErrorsSchema }),
       },
     },

@@ -21,6 +21,8 @@ import type { App } from "../context.ts";
 import { changesOf } from "../settings.ts";
 
 const tags = ["queues"];
+/** What the routes that change one queue have in common. */
+const change = { tags, params: queueParams, response: responses({ 204: noContent }) };
 const switches = [
   ["pause", "Deliver no jobs until the queue is resumed; running ones finish"],
   ["resume", "Deliver jobs again"],
@@ -93,9 +95,7 @@ export function queueRoutes(app: App): void {
       schema: {
         operationId: "deleteQueue",
         summary: "Forget a queue's settings and which jobs it has finished",
-        tags,
-        params: queueParams,
-        response: responses({ 204: noContent }),
+        ...change,
       },
     },
     async ({ caller, params }, reply) => {
@@ -106,10 +106,9 @@ export function queueRoutes(app: App): void {
   );
 
   for (const [action, summary] of switches) {
-    const response = responses({ 204: noContent });
     app.post(
       `/v1/queues/:queue/${action}`,
-      { schema: { operationId: `${action}Queue`, summary, tags, params: queueParams, response } },
+      { schema: { operationId: `${action}Queue`, summary, ...change } },
       async ({ caller, params }, reply) => {
         const { admin } = await caller.client();
         await admin.queues[action](params.queue, { signal: caller.signal });
@@ -154,10 +153,8 @@ export function queueRoutes(app: App): void {
       schema: {
         operationId: "changeQueueSettings",
         summary: "Change the given settings, and create the queue if needed; null resets one to its default",
-        tags,
-        params: queueParams,
         body: settingChanges({ "share.delivery.count.limit": 3 }),
-        response: responses({ 204: noContent }),
+        ...change,
       },
     },
     async ({ caller, params, body }, reply) => {

@@ -16,8 +16,7 @@ import {
 } from "@varve/rest-api";
 import type { Caller } from "../access/caller.ts";
 import { listRowsMax } from "../admin/limits.ts";
-import { pageOf } from "../admin/listing.ts";
-import { sortedBy } from "../admin/sorted-by.ts";
+import { sortedPageOf } from "../admin/listing.ts";
 import type { App } from "../context.ts";
 
 const tags = ["security"];
@@ -45,9 +44,8 @@ export function quotaRoutes(app: App): void {
       const { security } = (await caller.client()).admin;
       const options = { signal: caller.signal };
       const all = [...(await security.listQuotas(options)), ...(await security.listClientQuotas(options))];
-      const sorted = sortedBy(all, ({ user, clientId = "" }) => JSON.stringify([user, clientId]));
-      const { rows, ...page } = pageOf(sorted, ({ id }) => id, query);
-      const quotas = rows.map(({ row: { user, clientId = null, values } }) => ({
+      const { rows, ...page } = sortedPageOf(all, ({ user, clientId = "" }) => JSON.stringify([user, clientId]), query);
+      const quotas = rows.map(({ user, clientId = null, values }) => ({
         user,
         clientId,
         produceBytesPerSecond: values.producer_byte_rate ?? null,

@@ -27,6 +27,8 @@ import { topicConsumersRoute } from "./topic-consumers.ts";
 import { topicListRoute } from "./topic-list.ts";
 
 const tags = ["topics"];
+/** What the routes that change one topic have in common. */
+const change = { tags, params: topicParams, response: responses({ 204: noContent }) };
 const count = { minimum: 1, maximum: int32Max };
 
 /** How long a topic's description waits for offsets, so that it stays quick during an outage. */
@@ -85,9 +87,7 @@ export function topicRoutes(app: App, context: AppContext): void {
       schema: {
         operationId: "deleteTopic",
         summary: "Delete a topic and its records",
-        tags,
-        params: topicParams,
-        response: responses({ 204: noContent }),
+        ...change,
       },
     },
     async ({ caller, params }, reply) => {
@@ -120,10 +120,8 @@ export function topicRoutes(app: App, context: AppContext): void {
       schema: {
         operationId: "changeTopicSettings",
         summary: "Change the given settings; null resets one to its default",
-        tags,
-        params: topicParams,
         body: settingChanges({ "retention.ms": "1d" }),
-        response: responses({ 204: noContent }),
+        ...change,
       },
     },
     async ({ caller, params, body }, reply) => {
@@ -157,13 +155,11 @@ export function topicRoutes(app: App, context: AppContext): void {
       schema: {
         operationId: "addPartitions",
         summary: "Add partitions; the SDK keeps each key in order",
-        tags,
-        params: topicParams,
         body: object(
           { partitions: integer("The new total.", count) },
           { force: boolean("Add them despite the partition warnings.") },
         ),
-        response: responses({ 204: noContent }),
+        ...change,
       },
     },
     async ({ caller, params, body }, reply) => {
