@@ -26,7 +26,7 @@ const columns = [
       address
     ) : (
       <>
-        <strong class="client-id">{visible(clientId)}</strong>
+        <strong>{visible(clientId)}</strong>
         <small>{address}</small>
       </>
     ),

@@ -4,15 +4,14 @@ import type { BalanceStatus } from "@varve/rest-api";
 import { useState } from "preact/hooks";
 import { request } from "../api/request.ts";
 import type { Need } from "../shell/permissions.ts";
-import { Permitted } from "../shell/permitted.tsx";
+import { PermittedButton } from "../shell/permitted.tsx";
 import { byteRateText, parseByteRate } from "../text/byte-rate.ts";
 import { bytes, count, duration, plural } from "../text/format.ts";
 import { TextField } from "../ui/controls.tsx";
 import { CopyCli } from "../ui/copy-cli.tsx";
 import { FormDialog, type ShowDialog } from "../ui/dialog.tsx";
 import { Badge, Card } from "../ui/page.tsx";
-import { Prose } from "../ui/prose.tsx";
-import { Notice } from "../ui/states.tsx";
+import { Notes, Notice } from "../ui/states.tsx";
 import { RelativeTime } from "../ui/time.tsx";
 import { showToast } from "../ui/toast.tsx";
 
@@ -45,23 +44,15 @@ export function BalanceProgress({ status, show }: { status: BalanceStatus; show:
           </small>
         </p>
         {isRunning && stalledMs >= stalledMsMin && <Notice tone="warn">No progress for {duration(stalledMs)}.</Notice>}
-        {status.obstacles.map((obstacle) => (
-          <Notice key={obstacle} tone="warn">
-            <Prose text={obstacle} />
-          </Notice>
-        ))}
+        <Notes notes={status.obstacles} tone="warn" />
         {isRunning && (
           <div class="row">
-            <Permitted needs={[alterCluster]}>
-              <button type="button" onClick={() => show(<ThrottleDialog rate={rate} />)}>
-                Change throttle
-              </button>
-            </Permitted>
-            <Permitted needs={[alterCluster]}>
-              <button type="button" onClick={() => show(<StopDialog goal={goal} />)}>
-                Stop
-              </button>
-            </Permitted>
+            <PermittedButton
+              label="Change throttle"
+              need={alterCluster}
+              onClick={() => show(<ThrottleDialog rate={rate} />)}
+            />
+            <PermittedButton label="Stop" need={alterCluster} onClick={() => show(<StopDialog goal={goal} />)} />
             <CopyCli command={() => ({ path: "cluster balance", flags: { status: true, wait: true } })} />
           </div>
         )}

@@ -3,7 +3,7 @@
 import type { NodeRow } from "@varve/rest-api";
 import { bytes } from "../text/format.ts";
 import { Card } from "../ui/page.tsx";
-import { column, Table } from "../ui/table.tsx";
+import { column, numberColumn, Table } from "../ui/table.tsx";
 
 type Row = NonNullable<NonNullable<NodeRow["details"]>["memory"]> & { readonly nodeId: number };
 
@@ -22,22 +22,19 @@ export function MemoryCard({ nodes }: { nodes: readonly NodeRow[] }) {
     column<Row>("Broker", ({ nodeId }) => <strong>Broker {nodeId}</strong>),
     column<Row>("Budget", (row) => <Fill row={row} />),
     ...names.map((name) =>
-      bytesColumn(
+      numberColumn<Row>(
         name.charAt(0).toUpperCase() + name.slice(1),
         ({ owners }) => owners.find(({ owner }) => owner === name)?.usedBytes ?? 0,
+        bytes,
       ),
     ),
-    bytesColumn("Kept for a failover", ({ failoverBytes }) => failoverBytes),
+    numberColumn<Row>("Kept for a failover", ({ failoverBytes }) => failoverBytes, bytes),
   ];
   return (
     <Card title="Memory by owner">
       <Table columns={columns} rows={rows} />
     </Card>
   );
-}
-
-function bytesColumn(title: string, bytesOf: (row: Row) => number) {
-  return { title, isNumeric: true, cell: (row: Row) => bytes(bytesOf(row)) };
 }
 
 function Fill({ row: { owners, failoverBytes, budgetBytes } }: { row: Row }) {

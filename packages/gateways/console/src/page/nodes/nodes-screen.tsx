@@ -3,14 +3,14 @@
 import type { BalanceStatus, NodeList, NodeRow } from "@varve/rest-api";
 import { request } from "../api/request.ts";
 import { pollMs, useResource } from "../api/use-resource.ts";
-import { Permitted } from "../shell/permitted.tsx";
+import { PermittedButton } from "../shell/permitted.tsx";
 import { count, plural } from "../text/format.ts";
 import { CopyCli } from "../ui/copy-cli.tsx";
 import { FormDialog, useDialog } from "../ui/dialog.tsx";
 import { Badge, Card, PageHeader } from "../ui/page.tsx";
-import { actionColumn, RowAction } from "../ui/row-action.tsx";
+import { actionColumn } from "../ui/row-action.tsx";
 import { Empty, Loaded } from "../ui/states.tsx";
-import { column, numberColumn, Table } from "../ui/table.tsx";
+import { column, numberColumn, Pager, Table } from "../ui/table.tsx";
 import { showToast } from "../ui/toast.tsx";
 import { alterCluster, BalanceProgress } from "./balance-progress.tsx";
 import { MemoryCard } from "./memory-card.tsx";
@@ -28,7 +28,7 @@ export function NodesScreen() {
   const actions = actionColumn<NodeRow>(
     ({ nodeId, isBroker }) =>
       isBroker && (
-        <RowAction
+        <PermittedButton
           label="Decommission"
           subject={`node ${nodeId}`}
           need={alterCluster}
@@ -40,16 +40,13 @@ export function NodesScreen() {
     <>
       <PageHeader title="Nodes">
         <CopyCli command={() => ({ path: "cluster nodes" })} />
-        <Permitted needs={[alterCluster]}>
-          <button type="button" onClick={() => show(<ElectDialog />)}>
-            Elect leaders
-          </button>
-        </Permitted>
-        <Permitted needs={[alterCluster]}>
-          <button type="button" class="primary" onClick={() => show(<PlanDialog running={status} />)}>
-            Balance
-          </button>
-        </Permitted>
+        <PermittedButton label="Elect leaders" need={alterCluster} onClick={() => show(<ElectDialog />)} />
+        <PermittedButton
+          label="Balance"
+          need={alterCluster}
+          class="primary"
+          onClick={() => show(<PlanDialog running={status} />)}
+        />
       </PageHeader>
       {status?.state === "running" && progress}
       <Loaded resource={list}>
@@ -108,11 +105,7 @@ function Quorum({ list: { quorum, nodes, featureLevel } }: { list: NodeList }) {
   return (
     <Card title="Controller quorum" actions={tolerance}>
       <Table columns={columns} rows={replicas} />
-      <footer class="pager">
-        <span>
-          Term {count(term)} · commit index {count(commitIndex)} · feature level {featureLevel}
-        </span>
-      </footer>
+      <Pager summary={`Term ${count(term)} · commit index ${count(commitIndex)} · feature level ${featureLevel}`} />
     </Card>
   );
 }

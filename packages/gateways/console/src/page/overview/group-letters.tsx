@@ -4,16 +4,14 @@ import type { GroupLetters } from "@varve/rest-api";
 import { url } from "../api/url.ts";
 import { count } from "../text/format.ts";
 import { Badge, Card, TopicLinks } from "../ui/page.tsx";
-import { column, Table } from "../ui/table.tsx";
+import { column, figureColumn, Table } from "../ui/table.tsx";
 
 const columns = [
   column<GroupLetters>("Group", ({ groupId }) => <a href={url`#/groups/${groupId}/dead-letters`}>{groupId}</a>),
   column<GroupLetters>("Topic", ({ deadLetterTopic }) => <TopicLinks topics={[deadLetterTopic]} />),
-  {
-    title: "Dead letters",
-    isNumeric: true,
-    cell: (group: GroupLetters) => <Badge tone="bad">{`${group.isExact ? "" : "up to "}${count(group.count)}`}</Badge>,
-  },
+  figureColumn<GroupLetters>("Dead letters", (group) => (
+    <Badge tone="bad">{`${group.isExact ? "" : "up to "}${count(group.count)}`}</Badge>
+  )),
 ];
 
 export function GroupsWithLetters({ groups = [] }: { groups: readonly GroupLetters[] | undefined }) {

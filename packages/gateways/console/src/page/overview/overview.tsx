@@ -1,7 +1,7 @@
 // The first screen: health with its reasons, mirrors, throughput, dead letters, nodes, and the groups that lag most.
 
 import type { Cluster, ClusterNode, GroupLetters, GroupRow, RateHistory } from "@varve/rest-api";
-import { pollMs, slowPollMs, useResource } from "../api/use-resource.ts";
+import { pollMs, type Resource, slowPollMs, useResource } from "../api/use-resource.ts";
 import { groupColumns } from "../groups/group-list.tsx";
 import { NodeState, rolesOf } from "../nodes/node-columns.tsx";
 import { count } from "../text/format.ts";
@@ -25,12 +25,8 @@ interface WorstGroups {
   readonly deadLetters?: readonly GroupLetters[];
 }
 
-function useWorstGroups() {
-  return useResource<WorstGroups>("/cluster/lag?limit=5&lastKnown=true&deadLetters=true", slowPollMs);
-}
-
 export function Overview() {
-  const worst = useWorstGroups();
+  const worst = useResource<WorstGroups>("/cluster/lag?limit=5&lastKnown=true&deadLetters=true", slowPollMs);
   const cluster = useResource<Cluster>("/cluster", pollMs);
   const { data: history } = useResource<RateHistory>("/cluster/history", historyPollMs);
   // A status that could not be refreshed says nothing about the present.
@@ -75,7 +71,7 @@ const nodeColumns = [
 ];
 const rackColumn = column<ClusterNode>("Rack", ({ rack }) => rack || "–");
 
-function WorstLag({ lag }: { lag: ReturnType<typeof useWorstGroups> }) {
+function WorstLag({ lag }: { lag: Resource<WorstGroups> }) {
   const { measured = 0, total = 0 } = lag.data ?? {};
   const link = (
     <a href="#/groups">{measured < total ? `Measured ${count(measured)} of ${count(total)} groups` : "All groups"}</a>

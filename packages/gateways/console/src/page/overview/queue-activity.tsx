@@ -8,7 +8,7 @@ import { compact, count, plural } from "../text/format.ts";
 import { Chart } from "../ui/chart.tsx";
 import { Badge, Card } from "../ui/page.tsx";
 import { Empty, Loaded } from "../ui/states.tsx";
-import { column, numberColumn, Table } from "../ui/table.tsx";
+import { column, figureColumn, numberColumn, Table } from "../ui/table.tsx";
 
 /** How often the overview polls the queues. Each poll makes the node measure them. */
 const queuePollMs = 10_000;
@@ -16,13 +16,9 @@ const queuesShown = 5;
 
 const columns = [
   column<QueueRow>("Queue", ({ groupId }) => <a href={url`#/queues/${groupId}/dead-letters`}>{groupId}</a>),
-  {
-    title: "Dead letters",
-    isNumeric: true,
-    cell: ({ deadLetters, isDeadLettersExact }: QueueRow) => (
-      <Badge tone="bad">{`${isDeadLettersExact ? "" : "about "}${count(deadLetters)}`}</Badge>
-    ),
-  },
+  figureColumn<QueueRow>("Dead letters", ({ deadLetters, isDeadLettersExact }) => (
+    <Badge tone="bad">{`${isDeadLettersExact ? "" : "about "}${count(deadLetters)}`}</Badge>
+  )),
   numberColumn<QueueRow>("Depth", ({ depth }) => depth),
 ];
 

@@ -3,7 +3,6 @@
 import type { Diff, DiffPlace } from "@varve/rest-api";
 import { useState } from "preact/hooks";
 import { preview } from "../api/request.ts";
-import { useAction } from "../api/use-action.ts";
 import { recordHref } from "../messages/record-details.tsx";
 import { preview as shortened, visible } from "../text/fields.ts";
 import { count, plural } from "../text/format.ts";
@@ -45,7 +44,6 @@ export function Compare() {
         form={form}
         targetHint="Read from start to end."
         submitLabel="Compare"
-        action={useAction()}
         command={() => ({ path: "replay diff", args: [fields.source, fields.target], flags })}
         onSubmit={compare}
       >

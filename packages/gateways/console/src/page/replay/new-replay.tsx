@@ -7,7 +7,8 @@ import { useAction } from "../api/use-action.ts";
 import { usePlan } from "../api/use-plan.ts";
 import { navigate } from "../shell/router.ts";
 import { plural } from "../text/format.ts";
-import { optionalNumber, Segmented, TextField } from "../ui/controls.tsx";
+import { WorkButton } from "../ui/action-button.tsx";
+import { Labelled, optionalNumber, Segmented, TextField } from "../ui/controls.tsx";
 import { Card } from "../ui/page.tsx";
 import { Notes, ProblemNotice } from "../ui/states.tsx";
 import { replayCommand, targetName, withPlannedRange } from "./commands.ts";
@@ -36,17 +37,15 @@ export function NewReplay() {
           <TextField label="Or target group" hint="Handles the records again while it runs." {...bind("group")} />
         }
         submitLabel="Plan"
-        action={useAction()}
         command={() => replayCommand(plan ? withPlannedRange(spec, plan) : spec, plan !== undefined)}
         onSubmit={() => makePlan().then(show)}
       >
         {fields.group === "" ? (
           <TextField label="Records per second" type="number" placeholder="No limit" {...bind("rate")} />
         ) : (
-          <div class="field">
-            <span>Idempotency keys</span>
+          <Labelled label="Idempotency keys">
             <Segmented label="Idempotency keys" options={["Keep", "Renew"]} {...bind("keys")} />
-          </div>
+          </Labelled>
         )}
       </SelectionForm>
       {plan && <Plan spec={spec} plan={plan} onCount={() => makePlan(true).then(show)} onRun={submit} />}
@@ -68,20 +67,8 @@ function Plan({ spec, plan, onCount, onRun }: PlanProps) {
   const size = plan.matches === undefined ? `up to ${plural(plan.total, "record")}` : plural(plan.matches, "record");
   const buttons = (
     <>
-      {(plan.matches ?? repeats) === undefined && (
-        <button type="button" aria-busy={action.isBusy} onClick={() => action.run(onCount)}>
-          Count matches
-        </button>
-      )}
-      <button
-        type="button"
-        class="primary"
-        disabled={plan.total === 0}
-        aria-busy={action.isBusy}
-        onClick={() => action.run(onRun)}
-      >
-        Run replay
-      </button>
+      {(plan.matches ?? repeats) === undefined && <WorkButton label="Count matches" action={action} work={onCount} />}
+      <WorkButton label="Run replay" class="primary" isDisabled={plan.total === 0} action={action} work={onRun} />
     </>
   );
   return (

@@ -7,6 +7,7 @@ import { url } from "../api/url.ts";
 import { useAction } from "../api/use-action.ts";
 import { useResource } from "../api/use-resource.ts";
 import { count, duration } from "../text/format.ts";
+import { WorkButton } from "../ui/action-button.tsx";
 import { CopyCli } from "../ui/copy-cli.tsx";
 import { DialogButton, FormDialog } from "../ui/dialog.tsx";
 import { Badge, Card, Figures, PageHeader } from "../ui/page.tsx";
@@ -33,10 +34,8 @@ export function RunScreen({ id }: { id: string }) {
   useEffect(() => setEnded(run !== undefined && run.state !== "running"), [run?.state]);
   const action = useAction();
   const [compared, setCompared] = useState<{ endedMs: number | null; diff: Diff }>();
-  const button = (label: string, work: () => Promise<unknown>, kind?: string) => (
-    <button type="button" class={kind} aria-busy={action.isBusy} onClick={() => action.run(work)}>
-      {label}
-    </button>
+  const button = (label: string, work: () => Promise<unknown>) => (
+    <WorkButton label={label} action={action} work={work} />
   );
   const post = (path: string) => () => request("POST", `${url`/replays/${id}`}/${path}`);
   const compare = async () =>
@@ -59,7 +58,9 @@ export function RunScreen({ id }: { id: string }) {
           (run.error?.code === "OFFSET_OUT_OF_RANGE"
             ? button("Skip deleted records", post("resume?skipExpired=true"))
             : button("Resume replay", post("resume")))}
-        {run?.nextOffsets && hasEnded && button("Diff with source", compare, "primary")}
+        {run?.nextOffsets && hasEnded && (
+          <WorkButton label="Diff with source" class="primary" action={action} work={compare} />
+        )}
       </PageHeader>
       <ProblemNotice problem={action.problem ?? run?.error} />
       {run && compared?.endedMs === run.endedMs && (
@@ -92,7 +93,6 @@ function CancelRepair({ spec: { topic, to }, onSubmit }: { spec: ReplayRun["spec
 
 function Run({ run }: { run: ReplayRun }) {
   const { written, filtered, expired, remaining, timeLeftMs } = run.progress;
-  const timeLeft = duration(run.state === "running" ? timeLeftMs : null);
   return (
     <>
       <Notes notes={run.warnings ?? []} tone="warn" />
@@ -106,7 +106,7 @@ function Run({ run }: { run: ReplayRun }) {
           "Filtered out": count(filtered),
           ...(expired > 0 && { Skipped: count(expired) }),
           Remaining: count(remaining),
-          "Time left": timeLeft,
+          "Time left": duration(timeLeftMs),
         }}
       />
       <PlanScope plan={run.plan} />

@@ -2,11 +2,11 @@
 
 import type { ReplayRange } from "@varve/rest-api";
 import type { ComponentChildren } from "preact";
-import type { Action } from "../api/use-action.ts";
+import { useAction } from "../api/use-action.ts";
 import { filterExample, positionHint } from "../messages/search-form.tsx";
 import { setQuery, useRoute } from "../shell/router.ts";
 import type { Command } from "../text/cli.ts";
-import { Form, Segmented, TextField, useFields } from "../ui/controls.tsx";
+import { Form, Labelled, Segmented, TextField, useFields } from "../ui/controls.tsx";
 import { CopyCli } from "../ui/copy-cli.tsx";
 import { ProblemNotice } from "../ui/states.tsx";
 import { withZone } from "../ui/time.tsx";
@@ -34,7 +34,6 @@ interface SelectionFormProps {
   readonly form: ReturnType<typeof useSelection>;
   readonly targetHint: string;
   readonly submitLabel: string;
-  readonly action: Action;
   /** The fields of other targets than a topic. */
   readonly targets?: ComponentChildren;
   /** Additional fields to show in the form. */
@@ -47,12 +46,12 @@ export function SelectionForm({
   form: { fields, bind },
   targetHint,
   submitLabel,
-  action,
   targets,
   children,
   command,
   onSubmit,
 }: SelectionFormProps) {
+  const action = useAction();
   const submit = () => {
     setQuery(fields, "replace");
     action.run(onSubmit);
@@ -76,10 +75,9 @@ export function SelectionForm({
       <div class="fields">
         <TextField label="Filter (CEL)" placeholder={filterExample} {...bind("filter")} />
         {children}
-        <div class="field">
-          <span>If records of the range are deleted</span>
+        <Labelled label="If records of the range are deleted">
           <Segmented label="If records of the range are deleted" options={["Fail", "Skip"]} {...bind("deleted")} />
-        </div>
+        </Labelled>
       </div>
       <ProblemNotice problem={action.problem} />
       <div class="row">

@@ -4,13 +4,13 @@ import type { ScheduleListing, ScheduleRow } from "@varve/rest-api";
 import { url, withQuery } from "../api/url.ts";
 import { pollMs, useResource } from "../api/use-resource.ts";
 import { Permitted } from "../shell/permitted.tsx";
-import { setQuery, useRoute } from "../shell/router.ts";
 import { count, plural } from "../text/format.ts";
 import { CopyCli } from "../ui/copy-cli.tsx";
 import { DialogButton } from "../ui/dialog.tsx";
 import { Badge, Card, PageHeader, TopicLinks } from "../ui/page.tsx";
 import { Empty, Loaded } from "../ui/states.tsx";
-import { type Column, column, numberColumn, Pager, Table } from "../ui/table.tsx";
+import { type Column, column, figureColumn, numberColumn, Pager, Table } from "../ui/table.tsx";
+import { usePages } from "../ui/use-pages.ts";
 import { CreateSchedule } from "./create-schedule.tsx";
 import { StateBadge, TickTime, Timing } from "./status.tsx";
 
@@ -22,15 +22,11 @@ const columns: readonly Column<ScheduleRow>[] = [
   column("Next", ({ nextTicksMs }) => <TickTime ms={nextTicksMs[0]} />),
   column("Last", ({ lastTickMs }) => <TickTime ms={lastTickMs} />),
   numberColumn("Runs", ({ runs }) => runs),
-  {
-    title: "Missed",
-    isNumeric: true,
-    cell: ({ missedTicks }) => (missedTicks === 0 ? "0" : <Badge tone="warn">{count(missedTicks)}</Badge>),
-  },
+  figureColumn("Missed", ({ missedTicks }) => (missedTicks ? <Badge tone="warn">{count(missedTicks)}</Badge> : "0")),
 ];
 
 export function ScheduleList() {
-  const { after } = useRoute().query;
+  const { after, movesTo } = usePages();
   const resource = useResource<ScheduleListing>(withQuery("/schedules", { after, limit: 100 }), pollMs);
   const empty = (
     <Empty title="No schedules to show">
@@ -53,13 +49,7 @@ export function ScheduleList() {
             <>
               <Table columns={columns} rows={schedules} empty={empty} />
               {(after || next) && (
-                <Pager
-                  summary={`${plural(schedules.length, "schedule")} on this page`}
-                  moves={{
-                    First: !!after && (() => setQuery({ after: undefined })),
-                    Next: next !== null && (() => setQuery({ after: next })),
-                  }}
-                />
+                <Pager summary={`${plural(schedules.length, "schedule")} on this page`} moves={movesTo(next)} />
               )}
             </>
           )}

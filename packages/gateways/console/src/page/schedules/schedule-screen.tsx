@@ -7,11 +7,12 @@ import { url } from "../api/url.ts";
 import { useAction } from "../api/use-action.ts";
 import { pollMs, useResource } from "../api/use-resource.ts";
 import { Permitted } from "../shell/permitted.tsx";
-import { navigate } from "../shell/router.ts";
 import { preview, visible } from "../text/fields.ts";
 import { count, exactDuration } from "../text/format.ts";
+import { WorkButton } from "../ui/action-button.tsx";
 import { CopyCli } from "../ui/copy-cli.tsx";
-import { DialogButton, FormDialog } from "../ui/dialog.tsx";
+import { DeleteDialog } from "../ui/delete-button.tsx";
+import { DialogButton } from "../ui/dialog.tsx";
 import { Card, Figures, PageHeader, TopicLinks } from "../ui/page.tsx";
 import { Prose } from "../ui/prose.tsx";
 import { Empty, Loaded, Notice, ProblemNotice } from "../ui/states.tsx";
@@ -19,6 +20,8 @@ import { column, Table } from "../ui/table.tsx";
 import { RelativeTime, Time } from "../ui/time.tsx";
 import { showToast } from "../ui/toast.tsx";
 import { StateBadge, TickTime, TimeIn, Timing } from "./status.tsx";
+
+const deletionEffect = "Its records stay in their topic. A service that upserts it at startup creates it again.";
 
 const tickColumns = (zone: string | undefined) => [
   column<number>("Time", (ms) => <TimeIn ms={ms} zone={zone} />),
@@ -30,10 +33,8 @@ export function ScheduleScreen({ name }: { name: string }) {
   const resource = useResource<ScheduleRow>(path, pollMs);
   const action = useAction();
   const schedule = resource.data;
-  const button = (label: string, change: () => Promise<unknown>) => (
-    <button type="button" aria-busy={action.isBusy} onClick={() => action.run(change)}>
-      {label}
-    </button>
+  const button = (label: string, work: () => Promise<unknown>) => (
+    <WorkButton label={label} action={action} work={work} />
   );
   const run = async () => {
     const record = await request<{ topic: string; partition: number; offset: number }>("POST", `${path}/run`);
@@ -54,7 +55,7 @@ export function ScheduleScreen({ name }: { name: string }) {
               button("Pause", () => request("POST", `${path}/pause`))
             )}
             <DialogButton label="Delete">
-              <DeleteSchedule name={name} />
+              <DeleteDialog kind="schedule" name={name} effect={deletionEffect} />
             </DialogButton>
           </>
         )}
@@ -138,23 +139,4 @@ function Facts({ facts }: { facts: readonly (readonly [string, ComponentChildren
 function fieldText(field: Field): ComponentChildren {
   if (field === null || field === "") return <span class="muted">{field === null ? "null" : "empty"}</span>;
   return <code>{preview(field)}</code>;
-}
-
-function DeleteSchedule({ name }: { name: string }) {
-  const remove = async () => {
-    await request("DELETE", url`/schedules/${name}`);
-    showToast(`Deleted schedule ${name}`);
-    navigate("#/schedules");
-  };
-  return (
-    <FormDialog
-      title={`Delete schedule ${name}?`}
-      submitLabel="Delete schedule"
-      isDestructive
-      command={() => ({ path: "schedule remove", args: [name], flags: { yes: true } })}
-      onSubmit={remove}
-    >
-      <p>Its records stay in their topic. A service that upserts it at startup creates it again.</p>
-    </FormDialog>
-  );
 }

@@ -9,6 +9,7 @@ import { visible } from "../text/fields.ts";
 import { count, plural } from "../text/format.ts";
 import { indentJson } from "../text/json-tokens.ts";
 import { diffLines } from "../text/line-diff.ts";
+import { ChoiceField } from "../ui/controls.tsx";
 import { CopyButton, CopyCli } from "../ui/copy-cli.tsx";
 import { Badge, Card, Figures, PageHeader } from "../ui/page.tsx";
 import { Loaded, ProblemNotice } from "../ui/states.tsx";
@@ -57,11 +58,16 @@ function SubjectScreen({ subject }: { subject: string }) {
             <>
               <Figures figures={figures} />
               <div class="subject-form">
-                <VersionField label="Version" versions={versions} chosen={shown} onChange={choose} />
-                <VersionField
+                <ChoiceField
+                  label="Version"
+                  choices={choicesOf(versions)}
+                  value={`${shown.version}`}
+                  onChange={choose}
+                />
+                <ChoiceField
                   label="Compare with"
-                  versions={[undefined, ...versions.filter((one) => one !== shown)]}
-                  chosen={base}
+                  choices={[...choicesOf(versions.filter((one) => one !== shown)), ["none", "Nothing"]]}
+                  value={`${base?.version ?? "none"}`}
                   onChange={(text) => setQuery({ base: text })}
                 />
               </div>
@@ -74,26 +80,11 @@ function SubjectScreen({ subject }: { subject: string }) {
   );
 }
 
-interface VersionFieldProps {
-  readonly label: string;
-  readonly versions: readonly (Version | undefined)[];
-  readonly chosen: Version | undefined;
-  onChange(version: string): void;
-}
-
-function VersionField({ label, versions, chosen, onChange }: VersionFieldProps) {
-  return (
-    <div class="field">
-      <label for={label}>{label}</label>
-      <select id={label} value={chosen?.version ?? "none"} onChange={(event) => onChange(event.currentTarget.value)}>
-        {versions.toReversed().map((one) => (
-          <option key={one?.version} value={one?.version ?? "none"}>
-            {one === undefined ? "Nothing" : `${one.version} (id ${one.id}${one.isDeleted ? ", deleted" : ""})`}
-          </option>
-        ))}
-      </select>
-    </div>
-  );
+/** Lists versions for a drop-down list, the newest first. */
+function choicesOf(versions: readonly Version[]): [string, string][] {
+  return versions
+    .toReversed()
+    .map(({ version, id, isDeleted }) => [`${version}`, `${version} (id ${id}${isDeleted ? ", deleted" : ""})`]);
 }
 
 function SchemaText({ title, id, base }: { title: string; id: number; base?: Version | undefined }) {

@@ -1,13 +1,12 @@
 // The dialogs that create, change and delete ACLs.
 
 import type { AclRow } from "@varve/rest-api";
-import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { request } from "../api/request.ts";
 import { withQuery } from "../api/url.ts";
 import { currentSession } from "../shell/permissions.ts";
 import { plural, sentence } from "../text/format.ts";
-import { Segmented, TextField, useFields } from "../ui/controls.tsx";
+import { ChoiceField, Labelled, Segmented, TextField, useFields } from "../ui/controls.tsx";
 import { FormDialog } from "../ui/dialog.tsx";
 import { Notice } from "../ui/states.tsx";
 import { showToast } from "../ui/toast.tsx";
@@ -41,7 +40,7 @@ const hints: Readonly<Record<Type, string>> = {
 };
 const keyOperations: readonly Operation[] = ["read", "write"];
 const keyPrefixHint = `For the gateways' clients, as in devices/\${user}/. A deny also blocks clients of the whole topic.`;
-const types = Object.keys(typeNames) as readonly Type[];
+const types = Object.entries(typeNames) as [Type, string][];
 const matches = ["Name", "Prefix", "All"] as const;
 
 /**
@@ -120,16 +119,7 @@ export function AclDialog({ replaced }: { replaced?: AclRow }) {
         </Labelled>
       </div>
       <div class="fields">
-        <div class="field">
-          <label for="acl-type">Resource</label>
-          <select id="acl-type" value={type} onChange={(event) => setType(event.currentTarget.value as Type)}>
-            {types.map((one) => (
-              <option key={one} value={one}>
-                {typeNames[one]}
-              </option>
-            ))}
-          </select>
-        </div>
+        <ChoiceField label="Resource" choices={types} value={type} onChange={setType} />
         {type !== "cluster" && (
           <Labelled label="Match">
             <Segmented label="Match" options={matches} value={match} onChange={setMatch} />
@@ -184,17 +174,5 @@ function LockOutWarning() {
       <strong>This can lock you out.</strong> It affects your own permission to manage users and ACLs, which only
       another administrator can give back.
     </Notice>
-  );
-}
-
-/** A visible label for a group of controls that has its own accessible name. */
-function Labelled({ label, children }: { label: string; children: ComponentChildren }) {
-  return (
-    <div class="field">
-      <span class="label" aria-hidden="true">
-        {label}
-      </span>
-      {children}
-    </div>
   );
 }

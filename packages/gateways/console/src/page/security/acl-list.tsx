@@ -3,18 +3,13 @@
 import type { AclRow } from "@varve/rest-api";
 import { useRoute } from "../shell/router.ts";
 import { sentence } from "../text/format.ts";
-import { useDialog } from "../ui/dialog.tsx";
 import { Badge } from "../ui/page.tsx";
-import { actionColumn, RowAction } from "../ui/row-action.tsx";
-import { SearchList } from "../ui/search-list.tsx";
 import { Notice } from "../ui/states.tsx";
 import { column } from "../ui/table.tsx";
 import { AclDialog, DeleteAcl } from "./acl-dialogs.tsx";
 import { aclText, typeNames, userOf } from "./acl-text.ts";
-import { ListActions } from "./list-actions.tsx";
+import { EditableList } from "./editable-list.tsx";
 import { strictly } from "./own-access.ts";
-
-const need = strictly("alter");
 
 const columns = [
   column<AclRow>("User", (acl) => (userOf(acl) === "*" ? <em>Every user</em> : <strong>{userOf(acl)}</strong>)),
@@ -28,7 +23,7 @@ const columns = [
     const type = typeNames[resourceType];
     if (resourceType === "cluster") return type;
     return (
-      <span class="wrapping">
+      <span class="any-text">
         {resourceName === "*" ? (
           `Every ${type.toLowerCase()}`
         ) : (
@@ -49,14 +44,7 @@ const columns = [
 ];
 
 export function AclList() {
-  const { dialog, show } = useDialog();
   const { user } = useRoute().query;
-  const actions = actionColumn<AclRow>((acl) => (
-    <>
-      <RowAction label="Change" subject={aclText(acl)} need={need} onClick={() => show(<AclDialog replaced={acl} />)} />
-      <RowAction label="Delete" subject={aclText(acl)} need={need} onClick={() => show(<DeleteAcl acl={acl} />)} />
-    </>
-  ));
   return (
     <>
       {user && (
@@ -64,16 +52,19 @@ export function AclList() {
           Only the ACLs that apply to <strong>{user}</strong>. <a href="#/security/acls">Show all</a>
         </Notice>
       )}
-      <SearchList
+      <EditableList
         kind="acl"
         noun="ACL"
-        columns={[...columns, actions]}
+        columns={columns}
         query={{ user }}
         emptyHint="An ACL allows or denies a user an operation. Super users need none."
-      >
-        <ListActions listing="acl list" label="Create ACL" need={need} onClick={() => show(<AclDialog />)} />
-      </SearchList>
-      {dialog}
+        need={strictly("alter")}
+        create={{ label: "Create ACL", dialog: <AclDialog /> }}
+        actions={(acl) => [
+          { label: "Change", subject: aclText(acl), dialog: <AclDialog replaced={acl} /> },
+          { label: "Delete", subject: aclText(acl), dialog: <DeleteAcl acl={acl} /> },
+        ]}
+      />
     </>
   );
 }

@@ -8,18 +8,15 @@ import { byteRateText, parseByteRate } from "../text/byte-rate.ts";
 import type { Command } from "../text/cli.ts";
 import { bytes, count } from "../text/format.ts";
 import { optionalNumber, TextField, useFields } from "../ui/controls.tsx";
-import { FormDialog, useDialog } from "../ui/dialog.tsx";
-import { actionColumn, RowAction } from "../ui/row-action.tsx";
-import { SearchList } from "../ui/search-list.tsx";
+import { FormDialog } from "../ui/dialog.tsx";
 import { Notice } from "../ui/states.tsx";
 import { column, numberColumn } from "../ui/table.tsx";
 import { showToast } from "../ui/toast.tsx";
-import { ListActions } from "./list-actions.tsx";
+import { EditableList } from "./editable-list.tsx";
 import { strictly } from "./own-access.ts";
 
 type Owner = Pick<QuotaRow, "user" | "clientId">;
 
-const need = strictly("alter-configs");
 const rate = (value: number | null | undefined) => (value == null ? "–" : `${bytes(value)}/s`);
 
 const columns = [
@@ -37,34 +34,18 @@ const columns = [
 ];
 
 export function QuotaList() {
-  const { dialog, show } = useDialog();
-  const actions = actionColumn<QuotaRow>((quota) => (
-    <>
-      <RowAction
-        label="Change"
-        subject={nameOf(quota)}
-        need={need}
-        onClick={() => show(<QuotaDialog quota={quota} />)}
-      />
-      <RowAction
-        label="Delete"
-        subject={nameOf(quota)}
-        need={need}
-        onClick={() => show(<DeleteQuota quota={quota} />)}
-      />
-    </>
-  ));
   return (
-    <>
-      <SearchList
-        kind="quota"
-        columns={[...columns, actions]}
-        emptyHint="A quota limits the bytes per second, or the connections, of a user or a Kafka client id."
-      >
-        <ListActions listing="quota list" label="Set quota" need={need} onClick={() => show(<QuotaDialog />)} />
-      </SearchList>
-      {dialog}
-    </>
+    <EditableList
+      kind="quota"
+      columns={columns}
+      emptyHint="A quota limits the bytes per second, or the connections, of a user or a Kafka client id."
+      need={strictly("alter-configs")}
+      create={{ label: "Set quota", dialog: <QuotaDialog /> }}
+      actions={(quota) => [
+        { label: "Change", subject: nameOf(quota), dialog: <QuotaDialog quota={quota} /> },
+        { label: "Delete", subject: nameOf(quota), dialog: <DeleteQuota quota={quota} /> },
+      ]}
+    />
   );
 }
 

@@ -5,17 +5,14 @@ import { needsLogin, request } from "../api/request.ts";
 import { url, withQuery } from "../api/url.ts";
 import { currentSession } from "../shell/permissions.ts";
 import { TextField, useFields } from "../ui/controls.tsx";
-import { FormDialog, useDialog } from "../ui/dialog.tsx";
+import { FormDialog } from "../ui/dialog.tsx";
 import { Badge } from "../ui/page.tsx";
-import { actionColumn, RowAction } from "../ui/row-action.tsx";
-import { SearchList } from "../ui/search-list.tsx";
 import { Notice } from "../ui/states.tsx";
 import { column } from "../ui/table.tsx";
 import { showToast } from "../ui/toast.tsx";
-import { ListActions } from "./list-actions.tsx";
+import { EditableList } from "./editable-list.tsx";
 import { strictly } from "./own-access.ts";
 
-const need = strictly("alter");
 const isOwn = (name: string | undefined) => name === currentSession.value!.user;
 
 const columns = [
@@ -39,29 +36,18 @@ const columns = [
 ];
 
 export function UserList() {
-  const { dialog, show } = useDialog();
-  const actions = actionColumn<UserRow>((user) => (
-    <>
-      <RowAction
-        label="Set password"
-        subject={`of ${user.name}`}
-        need={need}
-        onClick={() => show(<PasswordDialog existing={user.name} />)}
-      />
-      <RowAction label="Delete" subject={user.name} need={need} onClick={() => show(<DeleteUser user={user} />)} />
-    </>
-  ));
   return (
-    <>
-      <SearchList
-        kind="user"
-        columns={[...columns, actions]}
-        emptyHint="Users who log in with a certificate or a token need no entry here."
-      >
-        <ListActions listing="user list" label="Create user" need={need} onClick={() => show(<PasswordDialog />)} />
-      </SearchList>
-      {dialog}
-    </>
+    <EditableList
+      kind="user"
+      columns={columns}
+      emptyHint="Users who log in with a certificate or a token need no entry here."
+      need={strictly("alter")}
+      create={{ label: "Create user", dialog: <PasswordDialog /> }}
+      actions={(user) => [
+        { label: "Set password", subject: `of ${user.name}`, dialog: <PasswordDialog existing={user.name} /> },
+        { label: "Delete", subject: user.name, dialog: <DeleteUser user={user} /> },
+      ]}
+    />
   );
 }
 

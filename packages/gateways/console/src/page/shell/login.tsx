@@ -3,6 +3,7 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { ApiError, alerts, needsLogin, problemOf, request } from "../api/request.ts";
 import { useAction } from "../api/use-action.ts";
+import { WorkButton } from "../ui/action-button.tsx";
 import { Form, Segmented, TextField, useFields } from "../ui/controls.tsx";
 import { useTitle } from "../ui/page.tsx";
 import { ProblemNotice } from "../ui/states.tsx";
@@ -38,14 +39,12 @@ export function Login() {
           Log in to Varve
         </h1>
         {oidcProvider !== "" && (
-          <button
-            type="button"
+          <WorkButton
+            label={`Log in with ${oidcProvider}`}
             class="primary provider"
-            aria-busy={oidcAction.isBusy}
-            onClick={() => oidcAction.run(startOidcLogin)}
-          >
-            Log in with {oidcProvider}
-          </button>
+            action={oidcAction}
+            work={startOidcLogin}
+          />
         )}
         <ProblemNotice problem={oidcAction.problem} />
         {oidcProvider !== "" && <div class="divider muted">or</div>}

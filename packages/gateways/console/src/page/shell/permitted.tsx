@@ -37,6 +37,24 @@ export function Permitted({ needs, children }: Props) {
   );
 }
 
+/** A button that is disabled unless the user has `need`. In a table, `subject` names its row for a screen reader. */
+export function PermittedButton(props: {
+  label: string;
+  subject?: string;
+  class?: string;
+  need: Need;
+  onClick(): void;
+}) {
+  const { label, subject, need, ...rest } = props;
+  return (
+    <Permitted needs={[need]}>
+      <button type="button" aria-label={subject && `${label} ${subject}`} {...rest}>
+        {label}
+      </button>
+    </Permitted>
+  );
+}
+
 /** Shows a denial in place of its children if the user lacks a permission. With a `title`, it fills a whole screen. */
 export function Restricted({ title, needs, children }: Props & { title?: string }) {
   const denial = useDenial(...needs);

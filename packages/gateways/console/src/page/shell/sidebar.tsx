@@ -70,7 +70,7 @@ export function Sidebar({ session, isOnline }: { session: Session; isOnline: boo
           <span class={`dot ${isOnline ? "good" : "bad"}`} />
           Node {session.nodeId}
           {!isAnonymous && <strong> · {session.user}</strong>}
-          {session.person !== undefined && <div class="person">{session.person}</div>}
+          {session.person !== undefined && <div>{session.person}</div>}
         </div>
         <div class="row">
           <Shortcuts />

@@ -3,13 +3,14 @@
 import type { TransactionRow } from "@varve/rest-api";
 import { request } from "../api/request.ts";
 import { url } from "../api/url.ts";
+import { PermittedButton } from "../shell/permitted.tsx";
 import { setQuery, useRoute } from "../shell/router.ts";
 import { duration, plural } from "../text/format.ts";
 import { Segmented } from "../ui/controls.tsx";
 import { CopyCli } from "../ui/copy-cli.tsx";
 import { FormDialog, useDialog } from "../ui/dialog.tsx";
 import { Badge, PageHeader, type Tone } from "../ui/page.tsx";
-import { actionColumn, RowAction } from "../ui/row-action.tsx";
+import { actionColumn } from "../ui/row-action.tsx";
 import { SearchList } from "../ui/search-list.tsx";
 import { column } from "../ui/table.tsx";
 import { showToast } from "../ui/toast.tsx";
@@ -51,7 +52,7 @@ export function TransactionList() {
   const actions = actionColumn<TransactionRow>(
     ({ transactionalId: id, state }) =>
       state === "Ongoing" && (
-        <RowAction
+        <PermittedButton
           label="Abort"
           subject={id}
           need={{

@@ -58,22 +58,22 @@ export function TextField({ label, hint, onChange, rows, type, autocomplete = "o
   );
 }
 
-/** A labelled drop-down list. The empty value stands for "All". */
-export function SelectField({
-  label,
-  options,
-  value,
-  onChange,
-}: Binding & { label: string; options: readonly string[] }) {
+interface Choice<T> {
+  readonly label: string;
+  readonly value: T;
+  onChange(value: NoInfer<T>): void;
+}
+
+/** A labelled drop-down list. */
+export function ChoiceField<T extends string>(props: Choice<T> & { choices: (readonly [value: T, text: string])[] }) {
   const id = useId();
   return (
     <div class="field">
-      <label for={id}>{label}</label>
-      <select id={id} value={value} onChange={(event) => onChange(event.currentTarget.value)}>
-        <option value="">All</option>
-        {options.map((option) => (
-          <option key={option} value={option}>
-            {option}
+      <label for={id}>{props.label}</label>
+      <select id={id} value={props.value} onChange={(event) => props.onChange(event.currentTarget.value as T)}>
+        {props.choices.map(([value, text]) => (
+          <option key={value} value={value}>
+            {text}
           </option>
         ))}
       </select>
@@ -81,12 +81,12 @@ export function SelectField({
   );
 }
 
-export function Segmented<T extends string>(props: {
-  label: string;
-  options: readonly T[];
-  value: T;
-  onChange(value: NoInfer<T>): void;
-}) {
+/** A drop-down list of names. The empty value stands for "All". */
+export function SelectField({ options, ...field }: Binding & { label: string; options: readonly string[] }) {
+  return <ChoiceField {...field} choices={[["", "All"], ...options.map((name) => [name, name] as const)]} />;
+}
+
+export function Segmented<T extends string>(props: Choice<T> & { options: readonly T[] }) {
   return (
     <fieldset class="segmented" aria-label={props.label}>
       {props.options.map((option) => (
@@ -95,5 +95,15 @@ export function Segmented<T extends string>(props: {
         </button>
       ))}
     </fieldset>
+  );
+}
+
+/** A visible label for a group of controls that has its own accessible name. */
+export function Labelled({ label, children }: { label: string; children: ComponentChildren }) {
+  return (
+    <div class="field">
+      <span aria-hidden="true">{label}</span>
+      {children}
+    </div>
   );
 }

@@ -1,4 +1,4 @@
-// Deletes a topic, group or queue after the user has typed its name.
+// Deletes a topic, group or queue after the user has typed its name, or a schedule after a plain confirmation.
 
 import { request } from "../api/request.ts";
 import { url } from "../api/url.ts";
@@ -8,13 +8,13 @@ import { DialogButton, FormDialog } from "./dialog.tsx";
 import { showToast } from "./toast.tsx";
 
 interface DeleteProps {
-  readonly kind: "topic" | "group" | "queue";
+  readonly kind: "topic" | "group" | "queue" | "schedule";
   readonly name: string;
   /** A sentence that tells the user what the deletion loses. */
   readonly effect: string;
 }
 
-export function DeleteButton(props: DeleteProps) {
+export function DeleteButton(props: DeleteProps & { kind: "topic" | "group" | "queue" }) {
   return (
     <Permitted needs={[["delete", props.kind === "topic" ? "topic" : "group", props.name]]}>
       <DialogButton label="Delete">
@@ -24,7 +24,7 @@ export function DeleteButton(props: DeleteProps) {
   );
 }
 
-function DeleteDialog({ kind, name, effect }: DeleteProps) {
+export function DeleteDialog({ kind, name, effect }: DeleteProps) {
   const remove = async () => {
     await request("DELETE", url`/${kind}s/${name}`);
     showToast(`Deleted ${kind} ${name}`);
@@ -35,7 +35,7 @@ function DeleteDialog({ kind, name, effect }: DeleteProps) {
       title={`Delete ${kind} ${name}?`}
       submitLabel={`Delete ${kind}`}
       isDestructive
-      confirmation={{ noun: "name", text: name }}
+      confirmation={kind !== "schedule" && { noun: "name", text: name }}
       command={() => ({ path: `${kind} remove`, args: [name], flags: { yes: true } })}
       onSubmit={remove}
     >

@@ -16,7 +16,7 @@ type Listing<Row> = Readonly<Record<`${string}s`, readonly Row[]>> & {
   readonly next: string | null;
 };
 
-interface SearchListProps<Row> {
+export interface SearchListProps<Row> {
   /** The kind of resource to list. Its plural is both the API path and the response's field. */
   readonly kind: string;
   /** What the page calls a row, if not `kind`. */

@@ -16,6 +16,11 @@ export function column<Row>(title: string, cell: (row: Row) => ComponentChildren
   return { title, cell };
 }
 
+/** A column that is aligned like numbers, for cells that are more than a formatted number. */
+export function figureColumn<Row>(title: string, cell: (row: Row) => ComponentChildren): Column<Row> {
+  return { title, isNumeric: true, cell };
+}
+
 export function numberColumn<Row>(
   title: string,
   value: (row: Row) => number | null | undefined,
