@@ -82,7 +82,6 @@ catalog:
   # Version 8 rejects or alters a short string with an unpaired surrogate, which stored metadata may hold.
   # @grpc/proto-loader needs version 7 too.
   protobufjs: 7.6.6
-  protobufjs-cli: 1.3.3
   publint: 0.3.25
   rascal: 21.0.1
   re2js: 2.14.0

@@ -1,4 +1,4 @@
-// Exceptions to the conventions of generate-values.ts. A new field rarely needs one.
+// Exceptions to the conventions of generate-tables.ts. A new field rarely needs one.
 
 export interface FieldRule {
   /** Its name in the API. */

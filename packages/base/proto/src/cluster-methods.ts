@@ -2,7 +2,7 @@
 
 import { type MessageCodec, messageCodec } from "./codec.ts";
 import type * as contract from "./contract.gen.ts";
-import { varveMessages } from "./messages.gen.ts";
+import * as tables from "./tables.gen.ts";
 
 export const quorumMethod = "/varve.v1.Cluster/Quorum";
 export const snapshotMethod = "/varve.v1.Cluster/Snapshot";
@@ -11,10 +11,8 @@ export const replicateMethod = "/varve.v1.Cluster/Replicate";
 export const presenceMethod = "/varve.v1.Cluster/Presence";
 
 export const callerMessage: MessageCodec<contract.CallerMessageInput, contract.CallerMessage> = messageCodec(
-  varveMessages.CallerMessage,
-  "CallerMessage",
+  tables.CallerMessage,
 );
 export const metadataUpdate: MessageCodec<contract.MetadataUpdateInput, contract.MetadataUpdate> = messageCodec(
-  varveMessages.MetadataUpdate,
-  "MetadataUpdate",
+  tables.MetadataUpdate,
 );

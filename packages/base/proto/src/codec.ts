@@ -1,10 +1,11 @@
-// Wraps a generated message class in a typed codec. The caller must bound the message size;
-// protobufjs bounds the nesting depth at 100.
+// Encodes and decodes plain messages, which have the names and types of the .proto files. The caller must bound a
+// message's size.
 
-import { ClusterError } from "@varve/model";
-import protobuf from "protobufjs/minimal.js";
+import { type Coder, compileOnce, decodeWith, encodeWith, enter, Layout, type Reader } from "./layout.ts";
+import type { Table } from "./table.ts";
 
 export interface MessageCodec<Input, Output> {
+  readonly table: Table;
   /** Encodes a message as Protobuf, omitting absent fields. The caller owns the returned bytes. */
   encode(message: Input): Uint8Array;
   /**
@@ -15,10 +16,7 @@ export interface MessageCodec<Input, Output> {
   decode(message: Uint8Array): Output;
 }
 
-/**
- * The path and codecs of a gRPC method whose messages go through protobufjs. Between nodes, `request` covers the
- * `content` of a `CallerMessage`.
- */
+/** The path and codecs of a gRPC method. Between nodes, `request` covers the `content` of a `CallerMessage`. */
 export interface MethodCodec<RequestInput, Request, ResponseInput, Response> {
   /** The method's gRPC path, `/package.Service/Method`. */
   readonly path: string;
@@ -26,54 +24,58 @@ export interface MethodCodec<RequestInput, Request, ResponseInput, Response> {
   readonly response: MessageCodec<ResponseInput, Response>;
 }
 
-/** The static methods of a pbjs message class. */
-interface GeneratedMessage {
-  encode(message: object): { finish(): Uint8Array };
-  decode(reader: protobuf.Reader): object;
-  toObject(message: object, options: protobuf.IConversionOptions): object;
-}
+type Fields = Record<string, unknown>;
 
-const plainForm: protobuf.IConversionOptions = { longs: Number, defaults: true, oneofs: true };
-
-/**
- * Wraps a generated protobufjs class in a typed codec.
- * @param generated a message class of messages.gen.ts.
- * @param name used in error messages.
- */
-export function messageCodec<Input extends object, Output extends object>(
-  generated: unknown,
-  name: string,
-): MessageCodec<Input, Output> {
-  const messageClass = generated as GeneratedMessage;
+const coderOf: (table: Table) => Coder<void> = compileOnce(({ fields }) => {
+  const layout = new Layout(fields);
+  const parts = layout.fields.map((wire) => {
+    const { name, type, label, oneof } = fields[wire.index]!;
+    const nested = typeof type === "string" ? undefined : coderOf(type);
+    const read = (reader: Reader, slot: unknown) => (nested ? nested.read(enter(reader, slot)) : slot);
+    return { wire, name, label, oneof, read, write: (nested ?? wire.scalar).write };
+  });
   return {
-    encode: (message) => messageClass.encode(message).finish(),
-    decode(message) {
-      try {
-        // Always use the plain reader: protobufjs's BufferReader accepts truncated strings.
-        return messageClass.toObject(messageClass.decode(new protobuf.Reader(message)), plainForm) as Output;
-      } catch (error) {
-        throw new ClusterError(
-          "INVALID_REQUEST",
-          `not a ${name}: ${error instanceof Error ? error.message : String(error)}`,
-          {
-            cause: error,
-          },
-        );
+    read(reader) {
+      const slots = layout.scan(reader);
+      const message: Fields = {};
+      for (const { wire, name, label, oneof, read } of parts) {
+        const slot = slots[wire.index];
+        if (wire.isList) {
+          const list = ((slot ?? []) as unknown[]).map((element) => read(reader, element)) as Fields[];
+          message[name] = label === "map" ? Object.fromEntries(list.map(({ key, value }) => [key, value])) : list;
+        } else if (slot !== undefined) {
+          message[name] = read(reader, slot);
+          if (oneof !== undefined) message[oneof] = name;
+        } else if (label === undefined) message[name] = wire.scalar.initial ?? null;
+      }
+      return message;
+    },
+    write(writer, message: Fields) {
+      for (const { wire, name, label, write } of parts) {
+        const field = message[name];
+        const entries = label === "map" && field && Object.entries(field).map(([key, value]) => ({ key, value }));
+        wire.write(writer, entries || field, write);
       }
     },
   };
+});
+
+export function messageCodec<Input extends object, Output extends object>(table: Table): MessageCodec<Input, Output> {
+  return {
+    table,
+    encode: (message) => encodeWith(coderOf(table), message),
+    decode: (bytes) => decodeWith(coderOf(table), table, bytes, undefined) as Output,
+  };
 }
 
-/** Builds the codecs of one gRPC service's methods from the names of their messages. methods.gen.ts calls it. */
-export function methodCodecs<Table>(
+/** Builds the codecs of one gRPC service's methods from the tables of their messages. methods.gen.ts calls it. */
+export function methodCodecs<Methods>(
   service: string,
-  messages: Readonly<Record<string, unknown>>,
-  methods: Readonly<Record<string, readonly [request: string, response: string]>>,
-): Table {
-  const codec = (name: string) => messageCodec(messages[name], name);
+  methods: Readonly<Record<string, readonly [request: Table, response: Table]>>,
+): Methods {
   const entries = Object.entries(methods).map(([name, [request, response]]) => [
     name,
-    { path: `/${service}/${name}`, request: codec(request), response: codec(response) },
+    { path: `/${service}/${name}`, request: messageCodec(request), response: messageCodec(response) },
   ]);
   return Object.fromEntries(entries);
 }

@@ -2,12 +2,9 @@
 
 import { type MessageCodec, messageCodec } from "./codec.ts";
 import type { MetadataRecord, MetadataRecordInput } from "./contract.gen.ts";
-import { varveMessages } from "./messages.gen.ts";
+import * as tables from "./tables.gen.ts";
 
-const codec: MessageCodec<MetadataRecordInput, MetadataRecord> = messageCodec(
-  varveMessages.MetadataRecord,
-  "MetadataRecord",
-);
+const codec: MessageCodec<MetadataRecordInput, MetadataRecord> = messageCodec(tables.MetadataRecord);
 
 /** Encodes a record of the metadata log. The caller owns the returned bytes. */
 export function encodeMetadataRecord(record: MetadataRecordInput): Uint8Array {

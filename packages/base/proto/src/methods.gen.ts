@@ -2,7 +2,7 @@
 
 import { type MethodCodec, methodCodecs } from "./codec.ts";
 import type * as contract from "./contract.gen.ts";
-import { healthMessages, varveMessages } from "./messages.gen.ts";
+import * as tables from "./tables.gen.ts";
 
 export const adminMethods: {
   readonly DescribeCluster: MethodCodec<contract.DescribeClusterRequestInput, contract.DescribeClusterRequest, contract.DescribeClusterResponseInput, contract.DescribeClusterResponse>;
@@ -48,50 +48,50 @@ export const adminMethods: {
   readonly ChangeMirror: MethodCodec<contract.ChangeMirrorRequestInput, contract.ChangeMirrorRequest, contract.ChangeMirrorResponseInput, contract.ChangeMirrorResponse>;
   readonly DescribeMetadataIndex: MethodCodec<contract.DescribeMetadataIndexRequestInput, contract.DescribeMetadataIndexRequest, contract.DescribeMetadataIndexResponseInput, contract.DescribeMetadataIndexResponse>;
   readonly DescribeEpochEnds: MethodCodec<contract.DescribeEpochEndsRequestInput, contract.DescribeEpochEndsRequest, contract.DescribeEpochEndsResponseInput, contract.DescribeEpochEndsResponse>;
-} = /* @__PURE__ */ methodCodecs("varve.v1.Admin", varveMessages, {
-  DescribeCluster: ["DescribeClusterRequest", "DescribeClusterResponse"],
-  ListTopics: ["ListTopicsRequest", "ListTopicsResponse"],
-  DescribeTopics: ["DescribeTopicsRequest", "DescribeTopicsResponse"],
-  CreateTopics: ["CreateTopicsRequest", "CreateTopicsResponse"],
-  DeleteTopics: ["DeleteTopicsRequest", "DeleteTopicsResponse"],
-  CreatePartitions: ["CreatePartitionsRequest", "CreatePartitionsResponse"],
-  DescribeConfigs: ["DescribeConfigsRequest", "DescribeConfigsResponse"],
-  AlterConfigs: ["AlterConfigsRequest", "AlterConfigsResponse"],
-  DescribeSettings: ["DescribeSettingsRequest", "DescribeSettingsResponse"],
-  AlterSettings: ["AlterSettingsRequest", "AlterSettingsResponse"],
-  DescribeReplicas: ["DescribeReplicasRequest", "DescribeReplicasResponse"],
-  DeleteRecords: ["DeleteRecordsRequest", "DeleteRecordsResponse"],
-  ListOffsets: ["ListOffsetsRequest", "ListOffsetsResponse"],
-  InitProducerId: ["InitProducerIdRequest", "InitProducerIdResponse"],
-  DescribeHealth: ["DescribeHealthRequest", "DescribeHealthResponse"],
-  DescribeTraffic: ["DescribeTrafficRequest", "DescribeTrafficResponse"],
-  ElectLeaders: ["ElectLeadersRequest", "ElectLeadersResponse"],
-  ReassignPartitions: ["ReassignPartitionsRequest", "ReassignPartitionsResponse"],
-  BalanceCluster: ["BalanceClusterRequest", "BalanceClusterResponse"],
-  DescribeBalance: ["DescribeBalanceRequest", "DescribeBalanceResponse"],
-  AlterBalance: ["AlterBalanceRequest", "BalanceStatus"],
-  SetDraining: ["SetDrainingRequest", "SetDrainingResponse"],
-  SetDemoted: ["SetDemotedRequest", "SetDemotedResponse"],
-  RemoveBroker: ["RemoveBrokerRequest", "RemoveBrokerResponse"],
-  AddController: ["AddControllerRequest", "AddControllerResponse"],
-  ChecksumRecords: ["ChecksumRecordsRequest", "ChecksumRecordsResponse"],
-  ListArchivedTopics: ["ListArchivedTopicsRequest", "ListArchivedTopicsResponse"],
-  DescribeArchivedTopic: ["DescribeArchivedTopicRequest", "DescribeArchivedTopicResponse"],
-  RestorePartition: ["RestorePartitionRequest", "RestorePartitionResponse"],
-  ExportMetadata: ["ExportMetadataRequest", "ExportMetadataResponse"],
-  DescribeExtents: ["DescribeExtentsRequest", "DescribeExtentsResponse"],
-  ReadBatches: ["ReadBatchesRequest", "ReadBatchesResponse"],
-  HoldCommits: ["HoldCommitsRequest", "HoldCommitsResponse"],
-  ReleaseCommits: ["ReleaseCommitsRequest", "ReleaseCommitsResponse"],
-  RestoreMetadata: ["RestoreMetadataRequest", "RestoreMetadataResponse"],
-  RestoreBatches: ["RestoreBatchesRequest", "RestoreBatchesResponse"],
-  RecordBackup: ["RecordBackupRequest", "RecordBackupResponse"],
-  SaveMirror: ["SaveMirrorRequest", "SaveMirrorResponse"],
-  DescribeMirrors: ["DescribeMirrorsRequest", "DescribeMirrorsResponse"],
-  PromoteMirror: ["PromoteMirrorRequest", "PromoteMirrorResponse"],
-  ChangeMirror: ["ChangeMirrorRequest", "ChangeMirrorResponse"],
-  DescribeMetadataIndex: ["DescribeMetadataIndexRequest", "DescribeMetadataIndexResponse"],
-  DescribeEpochEnds: ["DescribeEpochEndsRequest", "DescribeEpochEndsResponse"],
+} = /* @__PURE__ */ methodCodecs("varve.v1.Admin", {
+  DescribeCluster: [tables.DescribeClusterRequest, tables.DescribeClusterResponse],
+  ListTopics: [tables.ListTopicsRequest, tables.ListTopicsResponse],
+  DescribeTopics: [tables.DescribeTopicsRequest, tables.DescribeTopicsResponse],
+  CreateTopics: [tables.CreateTopicsRequest, tables.CreateTopicsResponse],
+  DeleteTopics: [tables.DeleteTopicsRequest, tables.DeleteTopicsResponse],
+  CreatePartitions: [tables.CreatePartitionsRequest, tables.CreatePartitionsResponse],
+  DescribeConfigs: [tables.DescribeConfigsRequest, tables.DescribeConfigsResponse],
+  AlterConfigs: [tables.AlterConfigsRequest, tables.AlterConfigsResponse],
+  DescribeSettings: [tables.DescribeSettingsRequest, tables.DescribeSettingsResponse],
+  AlterSettings: [tables.AlterSettingsRequest, tables.AlterSettingsResponse],
+  DescribeReplicas: [tables.DescribeReplicasRequest, tables.DescribeReplicasResponse],
+  DeleteRecords: [tables.DeleteRecordsRequest, tables.DeleteRecordsResponse],
+  ListOffsets: [tables.ListOffsetsRequest, tables.ListOffsetsResponse],
+  InitProducerId: [tables.InitProducerIdRequest, tables.InitProducerIdResponse],
+  DescribeHealth: [tables.DescribeHealthRequest, tables.DescribeHealthResponse],
+  DescribeTraffic: [tables.DescribeTrafficRequest, tables.DescribeTrafficResponse],
+  ElectLeaders: [tables.ElectLeadersRequest, tables.ElectLeadersResponse],
+  ReassignPartitions: [tables.ReassignPartitionsRequest, tables.ReassignPartitionsResponse],
+  BalanceCluster: [tables.BalanceClusterRequest, tables.BalanceClusterResponse],
+  DescribeBalance: [tables.DescribeBalanceRequest, tables.DescribeBalanceResponse],
+  AlterBalance: [tables.AlterBalanceRequest, tables.BalanceStatus],
+  SetDraining: [tables.SetDrainingRequest, tables.SetDrainingResponse],
+  SetDemoted: [tables.SetDemotedRequest, tables.SetDemotedResponse],
+  RemoveBroker: [tables.RemoveBrokerRequest, tables.RemoveBrokerResponse],
+  AddController: [tables.AddControllerRequest, tables.AddControllerResponse],
+  ChecksumRecords: [tables.ChecksumRecordsRequest, tables.ChecksumRecordsResponse],
+  ListArchivedTopics: [tables.ListArchivedTopicsRequest, tables.ListArchivedTopicsResponse],
+  DescribeArchivedTopic: [tables.DescribeArchivedTopicRequest, tables.DescribeArchivedTopicResponse],
+  RestorePartition: [tables.RestorePartitionRequest, tables.RestorePartitionResponse],
+  ExportMetadata: [tables.ExportMetadataRequest, tables.ExportMetadataResponse],
+  DescribeExtents: [tables.DescribeExtentsRequest, tables.DescribeExtentsResponse],
+  ReadBatches: [tables.ReadBatchesRequest, tables.ReadBatchesResponse],
+  HoldCommits: [tables.HoldCommitsRequest, tables.HoldCommitsResponse],
+  ReleaseCommits: [tables.ReleaseCommitsRequest, tables.ReleaseCommitsResponse],
+  RestoreMetadata: [tables.RestoreMetadataRequest, tables.RestoreMetadataResponse],
+  RestoreBatches: [tables.RestoreBatchesRequest, tables.RestoreBatchesResponse],
+  RecordBackup: [tables.RecordBackupRequest, tables.RecordBackupResponse],
+  SaveMirror: [tables.SaveMirrorRequest, tables.SaveMirrorResponse],
+  DescribeMirrors: [tables.DescribeMirrorsRequest, tables.DescribeMirrorsResponse],
+  PromoteMirror: [tables.PromoteMirrorRequest, tables.PromoteMirrorResponse],
+  ChangeMirror: [tables.ChangeMirrorRequest, tables.ChangeMirrorResponse],
+  DescribeMetadataIndex: [tables.DescribeMetadataIndexRequest, tables.DescribeMetadataIndexResponse],
+  DescribeEpochEnds: [tables.DescribeEpochEndsRequest, tables.DescribeEpochEndsResponse],
 });
 
 export const groupMethods: {
@@ -108,20 +108,20 @@ export const groupMethods: {
   readonly ReportWaits: MethodCodec<contract.ReportWaitsRequestInput, contract.ReportWaitsRequest, contract.ReportWaitsResponseInput, contract.ReportWaitsResponse>;
   readonly SkipRecord: MethodCodec<contract.RecordToSkipInput, contract.RecordToSkip, contract.SkipRecordResponseInput, contract.SkipRecordResponse>;
   readonly WithholdTopic: MethodCodec<contract.WithholdTopicRequestInput, contract.WithholdTopicRequest, contract.WithholdTopicResponseInput, contract.WithholdTopicResponse>;
-} = /* @__PURE__ */ methodCodecs("varve.v1.Groups", varveMessages, {
-  FindCoordinator: ["FindCoordinatorRequest", "FindCoordinatorResponse"],
-  Heartbeat: ["GroupHeartbeatRequest", "GroupHeartbeatResponse"],
-  CommitOffsets: ["CommitOffsetsRequest", "CommitOffsetsResponse"],
-  FetchOffsets: ["FetchOffsetsRequest", "FetchOffsetsResponse"],
-  ExportGroup: ["ExportGroupRequest", "ExportGroupResponse"],
-  OffsetHistory: ["OffsetHistoryRequest", "OffsetHistoryResponse"],
-  DeleteOffsets: ["DeleteOffsetsRequest", "DeleteOffsetsResponse"],
-  ListGroups: ["ListGroupsRequest", "ListGroupsResponse"],
-  DescribeGroup: ["DescribeGroupRequest", "DescribeGroupResponse"],
-  DeleteGroup: ["DeleteGroupRequest", "DeleteGroupResponse"],
-  ReportWaits: ["ReportWaitsRequest", "ReportWaitsResponse"],
-  SkipRecord: ["RecordToSkip", "SkipRecordResponse"],
-  WithholdTopic: ["WithholdTopicRequest", "WithholdTopicResponse"],
+} = /* @__PURE__ */ methodCodecs("varve.v1.Groups", {
+  FindCoordinator: [tables.FindCoordinatorRequest, tables.FindCoordinatorResponse],
+  Heartbeat: [tables.GroupHeartbeatRequest, tables.GroupHeartbeatResponse],
+  CommitOffsets: [tables.CommitOffsetsRequest, tables.CommitOffsetsResponse],
+  FetchOffsets: [tables.FetchOffsetsRequest, tables.FetchOffsetsResponse],
+  ExportGroup: [tables.ExportGroupRequest, tables.ExportGroupResponse],
+  OffsetHistory: [tables.OffsetHistoryRequest, tables.OffsetHistoryResponse],
+  DeleteOffsets: [tables.DeleteOffsetsRequest, tables.DeleteOffsetsResponse],
+  ListGroups: [tables.ListGroupsRequest, tables.ListGroupsResponse],
+  DescribeGroup: [tables.DescribeGroupRequest, tables.DescribeGroupResponse],
+  DeleteGroup: [tables.DeleteGroupRequest, tables.DeleteGroupResponse],
+  ReportWaits: [tables.ReportWaitsRequest, tables.ReportWaitsResponse],
+  SkipRecord: [tables.RecordToSkip, tables.SkipRecordResponse],
+  WithholdTopic: [tables.WithholdTopicRequest, tables.WithholdTopicResponse],
 });
 
 export const transactionMethods: {
@@ -132,14 +132,14 @@ export const transactionMethods: {
   readonly ListTransactions: MethodCodec<contract.ListTransactionsRequestInput, contract.ListTransactionsRequest, contract.ListTransactionsResponseInput, contract.ListTransactionsResponse>;
   readonly DescribeTransaction: MethodCodec<contract.DescribeTransactionRequestInput, contract.DescribeTransactionRequest, contract.DescribeTransactionResponseInput, contract.DescribeTransactionResponse>;
   readonly AbortTransaction: MethodCodec<contract.AbortTransactionRequestInput, contract.AbortTransactionRequest, contract.AbortTransactionResponseInput, contract.AbortTransactionResponse>;
-} = /* @__PURE__ */ methodCodecs("varve.v1.Transactions", varveMessages, {
-  FindTransactionCoordinator: ["FindTransactionCoordinatorRequest", "FindTransactionCoordinatorResponse"],
-  InitTransactions: ["InitTransactionsRequest", "InitTransactionsResponse"],
-  CommitOffsetsInTransaction: ["CommitOffsetsInTransactionRequest", "CommitOffsetsInTransactionResponse"],
-  EndTransaction: ["EndTransactionRequest", "EndTransactionResponse"],
-  ListTransactions: ["ListTransactionsRequest", "ListTransactionsResponse"],
-  DescribeTransaction: ["DescribeTransactionRequest", "DescribeTransactionResponse"],
-  AbortTransaction: ["AbortTransactionRequest", "AbortTransactionResponse"],
+} = /* @__PURE__ */ methodCodecs("varve.v1.Transactions", {
+  FindTransactionCoordinator: [tables.FindTransactionCoordinatorRequest, tables.FindTransactionCoordinatorResponse],
+  InitTransactions: [tables.InitTransactionsRequest, tables.InitTransactionsResponse],
+  CommitOffsetsInTransaction: [tables.CommitOffsetsInTransactionRequest, tables.CommitOffsetsInTransactionResponse],
+  EndTransaction: [tables.EndTransactionRequest, tables.EndTransactionResponse],
+  ListTransactions: [tables.ListTransactionsRequest, tables.ListTransactionsResponse],
+  DescribeTransaction: [tables.DescribeTransactionRequest, tables.DescribeTransactionResponse],
+  AbortTransaction: [tables.AbortTransactionRequest, tables.AbortTransactionResponse],
 });
 
 export const queueMethods: {
@@ -160,42 +160,42 @@ export const queueMethods: {
   readonly ListQueues: MethodCodec<contract.ListQueuesRequestInput, contract.ListQueuesRequest, contract.ListQueuesResponseInput, contract.ListQueuesResponse>;
   readonly DescribeQueue: MethodCodec<contract.DescribeQueueRequestInput, contract.DescribeQueueRequest, contract.DescribeQueueResponseInput, contract.DescribeQueueResponse>;
   readonly DeleteQueue: MethodCodec<contract.DeleteQueueRequestInput, contract.DeleteQueueRequest, contract.DeleteQueueResponseInput, contract.DeleteQueueResponse>;
-} = /* @__PURE__ */ methodCodecs("varve.v1.Queues", varveMessages, {
-  Acquire: ["AcquireRequest", "AcquireResponse"],
-  Acknowledge: ["AcknowledgeRequest", "AcknowledgeResponse"],
-  Subscribe: ["JobSubscriptionRequest", "JobSubscriptionResponse"],
-  AwaitRevocation: ["AwaitRevocationRequest", "AwaitRevocationResponse"],
-  PeekQueue: ["PeekQueueRequest", "PeekQueueResponse"],
-  ListJobs: ["ListJobsRequest", "ListJobsResponse"],
-  ChangeJobs: ["ChangeJobsRequest", "ChangeJobsResponse"],
-  PurgeJobs: ["PurgeJobsRequest", "PurgeJobsResponse"],
-  StartQueue: ["StartQueueRequest", "StartQueueResponse"],
-  PrepareJobTopic: ["PrepareJobTopicRequest", "PrepareJobTopicResponse"],
-  ResetQueue: ["ResetQueueRequest", "ResetQueueResponse"],
-  QueueHeartbeat: ["QueueHeartbeatRequest", "QueueHeartbeatResponse"],
-  DescribeQueueConfig: ["DescribeQueueConfigRequest", "DescribeQueueConfigResponse"],
-  AlterQueueConfig: ["AlterQueueConfigRequest", "AlterQueueConfigResponse"],
-  ListQueues: ["ListQueuesRequest", "ListQueuesResponse"],
-  DescribeQueue: ["DescribeQueueRequest", "DescribeQueueResponse"],
-  DeleteQueue: ["DeleteQueueRequest", "DeleteQueueResponse"],
+} = /* @__PURE__ */ methodCodecs("varve.v1.Queues", {
+  Acquire: [tables.AcquireRequest, tables.AcquireResponse],
+  Acknowledge: [tables.AcknowledgeRequest, tables.AcknowledgeResponse],
+  Subscribe: [tables.JobSubscriptionRequest, tables.JobSubscriptionResponse],
+  AwaitRevocation: [tables.AwaitRevocationRequest, tables.AwaitRevocationResponse],
+  PeekQueue: [tables.PeekQueueRequest, tables.PeekQueueResponse],
+  ListJobs: [tables.ListJobsRequest, tables.ListJobsResponse],
+  ChangeJobs: [tables.ChangeJobsRequest, tables.ChangeJobsResponse],
+  PurgeJobs: [tables.PurgeJobsRequest, tables.PurgeJobsResponse],
+  StartQueue: [tables.StartQueueRequest, tables.StartQueueResponse],
+  PrepareJobTopic: [tables.PrepareJobTopicRequest, tables.PrepareJobTopicResponse],
+  ResetQueue: [tables.ResetQueueRequest, tables.ResetQueueResponse],
+  QueueHeartbeat: [tables.QueueHeartbeatRequest, tables.QueueHeartbeatResponse],
+  DescribeQueueConfig: [tables.DescribeQueueConfigRequest, tables.DescribeQueueConfigResponse],
+  AlterQueueConfig: [tables.AlterQueueConfigRequest, tables.AlterQueueConfigResponse],
+  ListQueues: [tables.ListQueuesRequest, tables.ListQueuesResponse],
+  DescribeQueue: [tables.DescribeQueueRequest, tables.DescribeQueueResponse],
+  DeleteQueue: [tables.DeleteQueueRequest, tables.DeleteQueueResponse],
 });
 
 export const jobMethods: {
   readonly DescribeJob: MethodCodec<contract.DescribeJobRequestInput, contract.DescribeJobRequest, contract.DescribeJobResponseInput, contract.DescribeJobResponse>;
   readonly AwaitJobs: MethodCodec<contract.AwaitJobsRequestInput, contract.AwaitJobsRequest, contract.AwaitJobsResponseInput, contract.AwaitJobsResponse>;
-} = /* @__PURE__ */ methodCodecs("varve.v1.Jobs", varveMessages, {
-  DescribeJob: ["DescribeJobRequest", "DescribeJobResponse"],
-  AwaitJobs: ["AwaitJobsRequest", "AwaitJobsResponse"],
+} = /* @__PURE__ */ methodCodecs("varve.v1.Jobs", {
+  DescribeJob: [tables.DescribeJobRequest, tables.DescribeJobResponse],
+  AwaitJobs: [tables.AwaitJobsRequest, tables.AwaitJobsResponse],
 });
 
 export const jobCoordinationMethods: {
   readonly ClaimJobs: MethodCodec<contract.ClaimJobsRequestInput, contract.ClaimJobsRequest, contract.ClaimJobsResponseInput, contract.ClaimJobsResponse>;
   readonly DescribeJob: MethodCodec<contract.DescribeJobRequestInput, contract.DescribeJobRequest, contract.DescribeJobResponseInput, contract.DescribeJobResponse>;
   readonly InspectJobs: MethodCodec<contract.InspectJobsRequestInput, contract.InspectJobsRequest, contract.InspectJobsResponseInput, contract.InspectJobsResponse>;
-} = /* @__PURE__ */ methodCodecs("varve.v1.JobCoordination", varveMessages, {
-  ClaimJobs: ["ClaimJobsRequest", "ClaimJobsResponse"],
-  DescribeJob: ["DescribeJobRequest", "DescribeJobResponse"],
-  InspectJobs: ["InspectJobsRequest", "InspectJobsResponse"],
+} = /* @__PURE__ */ methodCodecs("varve.v1.JobCoordination", {
+  ClaimJobs: [tables.ClaimJobsRequest, tables.ClaimJobsResponse],
+  DescribeJob: [tables.DescribeJobRequest, tables.DescribeJobResponse],
+  InspectJobs: [tables.InspectJobsRequest, tables.InspectJobsResponse],
 });
 
 export const scheduleMethods: {
@@ -206,14 +206,14 @@ export const scheduleMethods: {
   readonly DeleteSchedule: MethodCodec<contract.DeleteScheduleRequestInput, contract.DeleteScheduleRequest, contract.DeleteScheduleResponseInput, contract.DeleteScheduleResponse>;
   readonly RunSchedule: MethodCodec<contract.RunScheduleRequestInput, contract.RunScheduleRequest, contract.RunScheduleResponseInput, contract.RunScheduleResponse>;
   readonly PreviewSchedule: MethodCodec<contract.PreviewScheduleRequestInput, contract.PreviewScheduleRequest, contract.PreviewScheduleResponseInput, contract.PreviewScheduleResponse>;
-} = /* @__PURE__ */ methodCodecs("varve.v1.Schedules", varveMessages, {
-  UpsertSchedule: ["UpsertScheduleRequest", "UpsertScheduleResponse"],
-  DescribeSchedule: ["DescribeScheduleRequest", "DescribeScheduleResponse"],
-  ListSchedules: ["ListSchedulesRequest", "ListSchedulesResponse"],
-  PauseSchedule: ["PauseScheduleRequest", "PauseScheduleResponse"],
-  DeleteSchedule: ["DeleteScheduleRequest", "DeleteScheduleResponse"],
-  RunSchedule: ["RunScheduleRequest", "RunScheduleResponse"],
-  PreviewSchedule: ["PreviewScheduleRequest", "PreviewScheduleResponse"],
+} = /* @__PURE__ */ methodCodecs("varve.v1.Schedules", {
+  UpsertSchedule: [tables.UpsertScheduleRequest, tables.UpsertScheduleResponse],
+  DescribeSchedule: [tables.DescribeScheduleRequest, tables.DescribeScheduleResponse],
+  ListSchedules: [tables.ListSchedulesRequest, tables.ListSchedulesResponse],
+  PauseSchedule: [tables.PauseScheduleRequest, tables.PauseScheduleResponse],
+  DeleteSchedule: [tables.DeleteScheduleRequest, tables.DeleteScheduleResponse],
+  RunSchedule: [tables.RunScheduleRequest, tables.RunScheduleResponse],
+  PreviewSchedule: [tables.PreviewScheduleRequest, tables.PreviewScheduleResponse],
 });
 
 export const securityMethods: {
@@ -229,33 +229,33 @@ export const securityMethods: {
   readonly AlterQuotas: MethodCodec<contract.AlterQuotasRequestInput, contract.AlterQuotasRequest, contract.AlterQuotasResponseInput, contract.AlterQuotasResponse>;
   readonly SyncAccess: MethodCodec<contract.SyncAccessRequestInput, contract.SyncAccessRequest, contract.SyncAccessResponseInput, contract.SyncAccessResponse>;
   readonly TestAccess: MethodCodec<contract.TestAccessRequestInput, contract.TestAccessRequest, contract.TestAccessResponseInput, contract.TestAccessResponse>;
-} = /* @__PURE__ */ methodCodecs("varve.v1.Security", varveMessages, {
-  Login: ["LoginRequest", "LoginResponse"],
-  DescribeCaller: ["DescribeCallerRequest", "DescribeCallerResponse"],
-  ListUsers: ["ListUsersRequest", "ListUsersResponse"],
-  AlterUsers: ["AlterUsersRequest", "AlterUsersResponse"],
-  ListAccessKeys: ["ListAccessKeysRequest", "ListAccessKeysResponse"],
-  ListAcls: ["ListAclsRequest", "ListAclsResponse"],
-  CreateAcls: ["CreateAclsRequest", "CreateAclsResponse"],
-  DeleteAcls: ["DeleteAclsRequest", "DeleteAclsResponse"],
-  ListQuotas: ["ListQuotasRequest", "ListQuotasResponse"],
-  AlterQuotas: ["AlterQuotasRequest", "AlterQuotasResponse"],
-  SyncAccess: ["SyncAccessRequest", "SyncAccessResponse"],
-  TestAccess: ["TestAccessRequest", "TestAccessResponse"],
+} = /* @__PURE__ */ methodCodecs("varve.v1.Security", {
+  Login: [tables.LoginRequest, tables.LoginResponse],
+  DescribeCaller: [tables.DescribeCallerRequest, tables.DescribeCallerResponse],
+  ListUsers: [tables.ListUsersRequest, tables.ListUsersResponse],
+  AlterUsers: [tables.AlterUsersRequest, tables.AlterUsersResponse],
+  ListAccessKeys: [tables.ListAccessKeysRequest, tables.ListAccessKeysResponse],
+  ListAcls: [tables.ListAclsRequest, tables.ListAclsResponse],
+  CreateAcls: [tables.CreateAclsRequest, tables.CreateAclsResponse],
+  DeleteAcls: [tables.DeleteAclsRequest, tables.DeleteAclsResponse],
+  ListQuotas: [tables.ListQuotasRequest, tables.ListQuotasResponse],
+  AlterQuotas: [tables.AlterQuotasRequest, tables.AlterQuotasResponse],
+  SyncAccess: [tables.SyncAccessRequest, tables.SyncAccessResponse],
+  TestAccess: [tables.TestAccessRequest, tables.TestAccessResponse],
 });
 
 export const connectionMethods: {
   readonly ListConnections: MethodCodec<contract.ListConnectionsRequestInput, contract.ListConnectionsRequest, contract.ListConnectionsResponseInput, contract.ListConnectionsResponse>;
-} = /* @__PURE__ */ methodCodecs("varve.v1.Connections", varveMessages, {
-  ListConnections: ["ListConnectionsRequest", "ListConnectionsResponse"],
+} = /* @__PURE__ */ methodCodecs("varve.v1.Connections", {
+  ListConnections: [tables.ListConnectionsRequest, tables.ListConnectionsResponse],
 });
 
 export const exchangeMethods: {
   readonly ListDeclarations: MethodCodec<contract.ListDeclarationsRequestInput, contract.ListDeclarationsRequest, contract.ListDeclarationsResponseInput, contract.ListDeclarationsResponse>;
   readonly Declare: MethodCodec<contract.DeclareRequestInput, contract.DeclareRequest, contract.DeclareResponseInput, contract.DeclareResponse>;
-} = /* @__PURE__ */ methodCodecs("varve.v1.Exchanges", varveMessages, {
-  ListDeclarations: ["ListDeclarationsRequest", "ListDeclarationsResponse"],
-  Declare: ["DeclareRequest", "DeclareResponse"],
+} = /* @__PURE__ */ methodCodecs("varve.v1.Exchanges", {
+  ListDeclarations: [tables.ListDeclarationsRequest, tables.ListDeclarationsResponse],
+  Declare: [tables.DeclareRequest, tables.DeclareResponse],
 });
 
 export const schemaMethods: {
@@ -270,18 +270,18 @@ export const schemaMethods: {
   readonly Delete: MethodCodec<contract.DeleteSchemasRequestInput, contract.DeleteSchemasRequest, contract.DeleteSchemasResponseInput, contract.DeleteSchemasResponse>;
   readonly GetSettings: MethodCodec<contract.GetRegistrySettingsRequestInput, contract.GetRegistrySettingsRequest, contract.RegistrySettingsReportInput, contract.RegistrySettingsReport>;
   readonly ChangeSettings: MethodCodec<contract.ChangeRegistrySettingsRequestInput, contract.ChangeRegistrySettingsRequest, contract.RegistrySettingsReportInput, contract.RegistrySettingsReport>;
-} = /* @__PURE__ */ methodCodecs("varve.v1.Schemas", varveMessages, {
-  ListSubjects: ["ListSubjectsRequest", "ListSubjectsResponse"],
-  ListVersions: ["ListSchemaVersionsRequest", "ListSchemaVersionsResponse"],
-  GetSchema: ["GetSchemaRequest", "ResolvedSchema"],
-  GetVersion: ["GetSchemaVersionRequest", "GetSchemaVersionResponse"],
-  GetHighestId: ["GetHighestSchemaIdRequest", "GetHighestSchemaIdResponse"],
-  LookUp: ["LookUpSchemaRequest", "VersionedSchema"],
-  Register: ["RegisterSchemaRequest", "RegisterSchemaResponse"],
-  CheckCompatibility: ["CheckSchemaRequest", "CheckSchemaResponse"],
-  Delete: ["DeleteSchemasRequest", "DeleteSchemasResponse"],
-  GetSettings: ["GetRegistrySettingsRequest", "RegistrySettingsReport"],
-  ChangeSettings: ["ChangeRegistrySettingsRequest", "RegistrySettingsReport"],
+} = /* @__PURE__ */ methodCodecs("varve.v1.Schemas", {
+  ListSubjects: [tables.ListSubjectsRequest, tables.ListSubjectsResponse],
+  ListVersions: [tables.ListSchemaVersionsRequest, tables.ListSchemaVersionsResponse],
+  GetSchema: [tables.GetSchemaRequest, tables.ResolvedSchema],
+  GetVersion: [tables.GetSchemaVersionRequest, tables.GetSchemaVersionResponse],
+  GetHighestId: [tables.GetHighestSchemaIdRequest, tables.GetHighestSchemaIdResponse],
+  LookUp: [tables.LookUpSchemaRequest, tables.VersionedSchema],
+  Register: [tables.RegisterSchemaRequest, tables.RegisterSchemaResponse],
+  CheckCompatibility: [tables.CheckSchemaRequest, tables.CheckSchemaResponse],
+  Delete: [tables.DeleteSchemasRequest, tables.DeleteSchemasResponse],
+  GetSettings: [tables.GetRegistrySettingsRequest, tables.RegistrySettingsReport],
+  ChangeSettings: [tables.ChangeRegistrySettingsRequest, tables.RegistrySettingsReport],
 });
 
 export const clusterMethods: {
@@ -338,60 +338,60 @@ export const clusterMethods: {
   readonly PollMirror: MethodCodec<contract.PollMirrorRequestInput, contract.PollMirrorRequest, contract.PollMirrorResponseInput, contract.PollMirrorResponse>;
   readonly StoreMirroredOffsets: MethodCodec<contract.StoreMirroredOffsetsRequestInput, contract.StoreMirroredOffsetsRequest, contract.StoreMirroredOffsetsResponseInput, contract.StoreMirroredOffsetsResponse>;
   readonly RewindGroups: MethodCodec<contract.RewindGroupsRequestInput, contract.RewindGroupsRequest, contract.RewindGroupsResponseInput, contract.RewindGroupsResponse>;
-} = /* @__PURE__ */ methodCodecs("varve.v1.Cluster", varveMessages, {
-  RegisterBroker: ["RegisterBrokerRequest", "RegisterBrokerResponse"],
-  Heartbeat: ["HeartbeatRequest", "HeartbeatResponse"],
-  RemoveBroker: ["RemoveBrokerRequest", "RemoveBrokerResponse"],
-  SetDemoted: ["SetDemotedRequest", "SetDemotedResponse"],
-  DescribeVerdict: ["DescribeVerdictRequest", "DescribeVerdictResponse"],
-  AddController: ["AddControllerRequest", "AddControllerResponse"],
-  RemoveController: ["RemoveControllerRequest", "RemoveControllerResponse"],
-  CreateTopics: ["CreateTopicsRequest", "CreateTopicsResponse"],
-  DeleteTopics: ["DeleteTopicsRequest", "DeleteTopicsResponse"],
-  CreatePartitions: ["CreatePartitionsRequest", "CreatePartitionsResponse"],
-  AlterConfigs: ["AlterConfigsRequest", "AlterConfigsResponse"],
-  AlterSettings: ["AlterSettingsRequest", "AlterSettingsResponse"],
-  RestoreMetadata: ["RestoreMetadataRequest", "RestoreMetadataResponse"],
-  RecordBackup: ["RecordBackupRequest", "RecordBackupResponse"],
-  AlterMirror: ["AlterMirrorRequest", "AlterMirrorResponse"],
-  PublishSettings: ["PublishSettingsRequest", "PublishSettingsResponse"],
-  RecordMemory: ["RecordMemoryRequest", "RecordMemoryResponse"],
-  ConfirmRemoval: ["ConfirmRemovalRequest", "ConfirmRemovalResponse"],
-  AllocateProducerIds: ["AllocateProducerIdsRequest", "AllocateProducerIdsResponse"],
-  AlterInSync: ["AlterInSyncRequest", "AlterInSyncResponse"],
-  ReportDamage: ["ReportDamageRequest", "ReportDamageResponse"],
-  ElectLeaders: ["ElectLeadersRequest", "ElectLeadersResponse"],
-  ReassignPartitions: ["ReassignPartitionsRequest", "ReassignPartitionsResponse"],
-  BalanceCluster: ["BalanceClusterRequest", "BalanceClusterResponse"],
-  DescribeBalance: ["DescribeBalanceRequest", "DescribeBalanceResponse"],
-  AlterBalance: ["AlterBalanceRequest", "BalanceStatus"],
-  CommittedIndex: ["CommittedIndexRequest", "CommittedIndexResponse"],
-  DescribeQuorum: ["DescribeQuorumRequest", "DescribeQuorumResponse"],
-  AlterUsers: ["AlterUsersRequest", "AlterUsersResponse"],
-  CreateAcls: ["CreateAclsRequest", "CreateAclsResponse"],
-  DeleteAcls: ["DeleteAclsRequest", "DeleteAclsResponse"],
-  AlterQuotas: ["AlterQuotasRequest", "AlterQuotasResponse"],
-  DescribeNode: ["DescribeNodeRequest", "DescribeNodeResponse"],
-  ProbeLink: ["ProbeLinkRequest", "ProbeLinkResponse"],
-  LogBounds: ["LogBoundsRequest", "LogBoundsResponse"],
-  CommittedBounds: ["CommittedBoundsRequest", "CommittedBoundsResponse"],
-  LogPositions: ["LogPositionsRequest", "LogPositionsResponse"],
-  LogSizes: ["LogSizesRequest", "LogSizesResponse"],
-  ProducerState: ["ProducerStateRequest", "ProducerStateResponse"],
-  CheckRemoteSegment: ["CheckRemoteSegmentRequest", "CheckRemoteSegmentResponse"],
-  ReadIntactBatches: ["ReadIntactBatchesRequest", "ReadIntactBatchesResponse"],
-  VerifyLog: ["VerifyLogRequest", "VerifyLogResponse"],
-  LocateNode: ["LocateNodeRequest", "LocateNodeResponse"],
-  ReportDuplicate: ["ReportDuplicateRequest", "ReportDuplicateResponse"],
-  HealthFindings: ["HealthFindingsRequest", "HealthFindingsResponse"],
-  ExchangeMemory: ["ExchangeMemoryRequest", "ExchangeMemoryResponse"],
-  NodeDetails: ["NodeDetailsRequest", "NodeDetailsResponse"],
-  BrokerSample: ["BrokerSampleRequest", "BrokerSampleResponse"],
-  DescribeMirrors: ["DescribeMirrorsRequest", "DescribeMirrorsResponse"],
-  PromoteMirror: ["PromoteMirrorRequest", "PromoteMirrorResponse"],
-  PollMirror: ["PollMirrorRequest", "PollMirrorResponse"],
-  StoreMirroredOffsets: ["StoreMirroredOffsetsRequest", "StoreMirroredOffsetsResponse"],
-  RewindGroups: ["RewindGroupsRequest", "RewindGroupsResponse"],
+} = /* @__PURE__ */ methodCodecs("varve.v1.Cluster", {
+  RegisterBroker: [tables.RegisterBrokerRequest, tables.RegisterBrokerResponse],
+  Heartbeat: [tables.HeartbeatRequest, tables.HeartbeatResponse],
+  RemoveBroker: [tables.RemoveBrokerRequest, tables.RemoveBrokerResponse],
+  SetDemoted: [tables.SetDemotedRequest, tables.SetDemotedResponse],
+  DescribeVerdict: [tables.DescribeVerdictRequest, tables.DescribeVerdictResponse],
+  AddController: [tables.AddControllerRequest, tables.AddControllerResponse],
+  RemoveController: [tables.RemoveControllerRequest, tables.RemoveControllerResponse],
+  CreateTopics: [tables.CreateTopicsRequest, tables.CreateTopicsResponse],
+  DeleteTopics: [tables.DeleteTopicsRequest, tables.DeleteTopicsResponse],
+  CreatePartitions: [tables.CreatePartitionsRequest, tables.CreatePartitionsResponse],
+  AlterConfigs: [tables.AlterConfigsRequest, tables.AlterConfigsResponse],
+  AlterSettings: [tables.AlterSettingsRequest, tables.AlterSettingsResponse],
+  RestoreMetadata: [tables.RestoreMetadataRequest, tables.RestoreMetadataResponse],
+  RecordBackup: [tables.RecordBackupRequest, tables.RecordBackupResponse],
+  AlterMirror: [tables.AlterMirrorRequest, tables.AlterMirrorResponse],
+  PublishSettings: [tables.PublishSettingsRequest, tables.PublishSettingsResponse],
+  RecordMemory: [tables.RecordMemoryRequest, tables.RecordMemoryResponse],
+  ConfirmRemoval: [tables.ConfirmRemovalRequest, tables.ConfirmRemovalResponse],
+  AllocateProducerIds: [tables.AllocateProducerIdsRequest, tables.AllocateProducerIdsResponse],
+  AlterInSync: [tables.AlterInSyncRequest, tables.AlterInSyncResponse],
+  ReportDamage: [tables.ReportDamageRequest, tables.ReportDamageResponse],
+  ElectLeaders: [tables.ElectLeadersRequest, tables.ElectLeadersResponse],
+  ReassignPartitions: [tables.ReassignPartitionsRequest, tables.ReassignPartitionsResponse],
+  BalanceCluster: [tables.BalanceClusterRequest, tables.BalanceClusterResponse],
+  DescribeBalance: [tables.DescribeBalanceRequest, tables.DescribeBalanceResponse],
+  AlterBalance: [tables.AlterBalanceRequest, tables.BalanceStatus],
+  CommittedIndex: [tables.CommittedIndexRequest, tables.CommittedIndexResponse],
+  DescribeQuorum: [tables.DescribeQuorumRequest, tables.DescribeQuorumResponse],
+  AlterUsers: [tables.AlterUsersRequest, tables.AlterUsersResponse],
+  CreateAcls: [tables.CreateAclsRequest, tables.CreateAclsResponse],
+  DeleteAcls: [tables.DeleteAclsRequest, tables.DeleteAclsResponse],
+  AlterQuotas: [tables.AlterQuotasRequest, tables.AlterQuotasResponse],
+  DescribeNode: [tables.DescribeNodeRequest, tables.DescribeNodeResponse],
+  ProbeLink: [tables.ProbeLinkRequest, tables.ProbeLinkResponse],
+  LogBounds: [tables.LogBoundsRequest, tables.LogBoundsResponse],
+  CommittedBounds: [tables.CommittedBoundsRequest, tables.CommittedBoundsResponse],
+  LogPositions: [tables.LogPositionsRequest, tables.LogPositionsResponse],
+  LogSizes: [tables.LogSizesRequest, tables.LogSizesResponse],
+  ProducerState: [tables.ProducerStateRequest, tables.ProducerStateResponse],
+  CheckRemoteSegment: [tables.CheckRemoteSegmentRequest, tables.CheckRemoteSegmentResponse],
+  ReadIntactBatches: [tables.ReadIntactBatchesRequest, tables.ReadIntactBatchesResponse],
+  VerifyLog: [tables.VerifyLogRequest, tables.VerifyLogResponse],
+  LocateNode: [tables.LocateNodeRequest, tables.LocateNodeResponse],
+  ReportDuplicate: [tables.ReportDuplicateRequest, tables.ReportDuplicateResponse],
+  HealthFindings: [tables.HealthFindingsRequest, tables.HealthFindingsResponse],
+  ExchangeMemory: [tables.ExchangeMemoryRequest, tables.ExchangeMemoryResponse],
+  NodeDetails: [tables.NodeDetailsRequest, tables.NodeDetailsResponse],
+  BrokerSample: [tables.BrokerSampleRequest, tables.BrokerSampleResponse],
+  DescribeMirrors: [tables.DescribeMirrorsRequest, tables.DescribeMirrorsResponse],
+  PromoteMirror: [tables.PromoteMirrorRequest, tables.PromoteMirrorResponse],
+  PollMirror: [tables.PollMirrorRequest, tables.PollMirrorResponse],
+  StoreMirroredOffsets: [tables.StoreMirroredOffsetsRequest, tables.StoreMirroredOffsetsResponse],
+  RewindGroups: [tables.RewindGroupsRequest, tables.RewindGroupsResponse],
 });
 
 export const coordinationMethods: {
@@ -417,51 +417,51 @@ export const coordinationMethods: {
   readonly HeldKeys: MethodCodec<contract.HeldKeysRequestInput, contract.HeldKeysRequest, contract.HeldKeysResponseInput, contract.HeldKeysResponse>;
   readonly AppendTicks: MethodCodec<contract.AppendTicksRequestInput, contract.AppendTicksRequest, contract.AppendTicksResponseInput, contract.AppendTicksResponse>;
   readonly FindTicks: MethodCodec<contract.FindTicksRequestInput, contract.FindTicksRequest, contract.FindTicksResponseInput, contract.FindTicksResponse>;
-} = /* @__PURE__ */ methodCodecs("varve.v1.Coordination", varveMessages, {
-  VerifyTransactions: ["VerifyTransactionsRequest", "VerifyTransactionsResponse"],
-  CheckTransactions: ["CheckTransactionsRequest", "CheckTransactionsResponse"],
-  LoadQueueState: ["LoadQueueStateRequest", "LoadQueueStateResponse"],
-  WriteQueueState: ["WriteQueueStateRequest", "WriteQueueStateResponse"],
-  QueueHeartbeats: ["QueueHeartbeatsRequest", "QueueHeartbeatsResponse"],
-  TakeQueuePermits: ["TakeQueuePermitsRequest", "TakeQueuePermitsResponse"],
-  ListShardQueues: ["ListShardQueuesRequest", "ListShardQueuesResponse"],
-  QueueReaders: ["QueueReadersRequest", "QueueReadersResponse"],
-  LetterOwners: ["LetterOwnersRequest", "LetterOwnersResponse"],
-  QueueHeartbeat: ["QueueHeartbeatRequest", "QueueHeartbeatResponse"],
-  DescribeQueueConfig: ["DescribeQueueConfigRequest", "DescribeQueueConfigResponse"],
-  AlterQueueConfig: ["AlterQueueConfigRequest", "AlterQueueConfigResponse"],
-  DescribeQueue: ["DescribeQueueRequest", "DescribeQueueResponse"],
-  DeleteQueue: ["DeleteQueueRequest", "DeleteQueueResponse"],
-  WriteMarkers: ["WriteMarkersRequest", "WriteMarkersResponse"],
-  QueueStatus: ["QueueStatusRequest", "QueueStatusResponse"],
-  ResetQueue: ["ResetQueueRequest", "ResetQueueResponse"],
-  StoreDeadLetters: ["StoreDeadLettersRequest", "StoreDeadLettersResponse"],
-  ReleaseReservation: ["ReleaseReservationRequest", "ReleaseReservationResponse"],
-  HeldKeys: ["HeldKeysRequest", "HeldKeysResponse"],
-  AppendTicks: ["AppendTicksRequest", "AppendTicksResponse"],
-  FindTicks: ["FindTicksRequest", "FindTicksResponse"],
+} = /* @__PURE__ */ methodCodecs("varve.v1.Coordination", {
+  VerifyTransactions: [tables.VerifyTransactionsRequest, tables.VerifyTransactionsResponse],
+  CheckTransactions: [tables.CheckTransactionsRequest, tables.CheckTransactionsResponse],
+  LoadQueueState: [tables.LoadQueueStateRequest, tables.LoadQueueStateResponse],
+  WriteQueueState: [tables.WriteQueueStateRequest, tables.WriteQueueStateResponse],
+  QueueHeartbeats: [tables.QueueHeartbeatsRequest, tables.QueueHeartbeatsResponse],
+  TakeQueuePermits: [tables.TakeQueuePermitsRequest, tables.TakeQueuePermitsResponse],
+  ListShardQueues: [tables.ListShardQueuesRequest, tables.ListShardQueuesResponse],
+  QueueReaders: [tables.QueueReadersRequest, tables.QueueReadersResponse],
+  LetterOwners: [tables.LetterOwnersRequest, tables.LetterOwnersResponse],
+  QueueHeartbeat: [tables.QueueHeartbeatRequest, tables.QueueHeartbeatResponse],
+  DescribeQueueConfig: [tables.DescribeQueueConfigRequest, tables.DescribeQueueConfigResponse],
+  AlterQueueConfig: [tables.AlterQueueConfigRequest, tables.AlterQueueConfigResponse],
+  DescribeQueue: [tables.DescribeQueueRequest, tables.DescribeQueueResponse],
+  DeleteQueue: [tables.DeleteQueueRequest, tables.DeleteQueueResponse],
+  WriteMarkers: [tables.WriteMarkersRequest, tables.WriteMarkersResponse],
+  QueueStatus: [tables.QueueStatusRequest, tables.QueueStatusResponse],
+  ResetQueue: [tables.ResetQueueRequest, tables.ResetQueueResponse],
+  StoreDeadLetters: [tables.StoreDeadLettersRequest, tables.StoreDeadLettersResponse],
+  ReleaseReservation: [tables.ReleaseReservationRequest, tables.ReleaseReservationResponse],
+  HeldKeys: [tables.HeldKeysRequest, tables.HeldKeysResponse],
+  AppendTicks: [tables.AppendTicksRequest, tables.AppendTicksResponse],
+  FindTicks: [tables.FindTicksRequest, tables.FindTicksResponse],
 });
 
 export const catalogMethods: {
   readonly ReadCatalog: MethodCodec<contract.ReadCatalogRequestInput, contract.ReadCatalogRequest, contract.ReadCatalogResponseInput, contract.ReadCatalogResponse>;
   readonly WriteCatalog: MethodCodec<contract.WriteCatalogRequestInput, contract.WriteCatalogRequest, contract.WriteCatalogResponseInput, contract.WriteCatalogResponse>;
   readonly PollCatalog: MethodCodec<contract.PollCatalogRequestInput, contract.PollCatalogRequest, contract.PollCatalogResponseInput, contract.PollCatalogResponse>;
-} = /* @__PURE__ */ methodCodecs("varve.v1.Catalog", varveMessages, {
-  ReadCatalog: ["ReadCatalogRequest", "ReadCatalogResponse"],
-  WriteCatalog: ["WriteCatalogRequest", "WriteCatalogResponse"],
-  PollCatalog: ["PollCatalogRequest", "PollCatalogResponse"],
+} = /* @__PURE__ */ methodCodecs("varve.v1.Catalog", {
+  ReadCatalog: [tables.ReadCatalogRequest, tables.ReadCatalogResponse],
+  WriteCatalog: [tables.WriteCatalogRequest, tables.WriteCatalogResponse],
+  PollCatalog: [tables.PollCatalogRequest, tables.PollCatalogResponse],
 });
 
 export const linkMethods: {
   readonly CallGateway: MethodCodec<contract.CallGatewayRequestInput, contract.CallGatewayRequest, contract.CallGatewayResponseInput, contract.CallGatewayResponse>;
-} = /* @__PURE__ */ methodCodecs("varve.v1.Links", varveMessages, {
-  CallGateway: ["CallGatewayRequest", "CallGatewayResponse"],
+} = /* @__PURE__ */ methodCodecs("varve.v1.Links", {
+  CallGateway: [tables.CallGatewayRequest, tables.CallGatewayResponse],
 });
 
 export const healthMethods: {
   readonly Check: MethodCodec<contract.HealthCheckRequestInput, contract.HealthCheckRequest, contract.HealthCheckResponseInput, contract.HealthCheckResponse>;
   readonly Watch: MethodCodec<contract.HealthCheckRequestInput, contract.HealthCheckRequest, contract.HealthCheckResponseInput, contract.HealthCheckResponse>;
-} = /* @__PURE__ */ methodCodecs("grpc.health.v1.Health", healthMessages, {
-  Check: ["HealthCheckRequest", "HealthCheckResponse"],
-  Watch: ["HealthCheckRequest", "HealthCheckResponse"],
+} = /* @__PURE__ */ methodCodecs("grpc.health.v1.Health", {
+  Check: [tables.HealthCheckRequest, tables.HealthCheckResponse],
+  Watch: [tables.HealthCheckRequest, tables.HealthCheckResponse],
 });

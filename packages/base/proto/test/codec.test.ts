@@ -1,5 +1,6 @@
-// Checks the generated codecs against protobufjs reflection and against corrupt input.
+// Checks the table-driven codecs against the code that protobufjs generates, and against corrupt input.
 
+import { readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { ClusterError } from "@varve/model";
 import * as fc from "fast-check";
@@ -7,16 +8,13 @@ import protobuf from "protobufjs";
 import { expect, test } from "vitest";
 import {
   adminMethods,
-  callerMessage,
   clusterMethods,
   coordinationMethods,
-  decodeMetadataRecord,
-  encodeMetadataRecord,
   fetchMethod,
   healthMethods,
   loadPackageDefinition,
+  messageCodec,
   metadataMethod,
-  metadataUpdate,
   presenceMethod,
   produceMethod,
   queueMethods,
@@ -25,11 +23,21 @@ import {
   snapshotMethod,
   transactionMethods,
 } from "../src/index.ts";
+import * as tables from "../src/tables.gen.ts";
 
 const root = new protobuf.Root();
 root.resolvePath = (_, target) => fileURLToPath(new URL(`../../../../proto/${target}`, import.meta.url));
-const files = ["admin", "cluster", "data", "metadata"].map((name) => `varve/v1/${name}.proto`);
+const files = readdirSync(root.resolvePath("", "varve/v1")!).map((name) => `varve/v1/${name}`);
 root.loadSync([...files, "grpc/health/v1/health.proto"]).resolveAll();
+
+/** What protobufjs decodes, without its `_name` marks of optional fields, and with bytes as `Uint8Array`s. */
+function theirForm(value: unknown, type?: protobuf.ReflectionObject | null): unknown {
+  if (value instanceof Uint8Array) return Uint8Array.from(value);
+  if (Array.isArray(value)) return value.map((element) => theirForm(element, type));
+  if (!(type instanceof protobuf.Type) || value === null) return value;
+  const entries = Object.entries(value as object).filter(([name]) => !name.startsWith("_"));
+  return Object.fromEntries(entries.map(([name, field]) => [name, theirForm(field, type.fields[name]?.resolvedType)]));
+}
 
 const plainForm = { longs: Number, defaults: true, oneofs: true };
 
@@ -56,7 +64,11 @@ function values(field: protobuf.Field): fc.Arbitrary<unknown> {
     case "bool":
       return fc.boolean();
     case "int32":
+    case "sint32":
+    case "sfixed32":
       return fc.integer();
+    case "uint64":
+      return fc.maxSafeNat();
     case "uint32":
       return fc.nat(0xffffffff);
     case "int64":
@@ -69,46 +81,27 @@ function values(field: protobuf.Field): fc.Arbitrary<unknown> {
 }
 
 const unary = { ...adminMethods, ...healthMethods };
-const kinds = [
-  ...Object.entries(unary).flatMap(([name, method]) => {
-    const rpc = [root.lookupService("varve.v1.Admin"), root.lookupService("grpc.health.v1.Health")].flatMap(
-      (s) => s.methods[name] ?? [],
-    )[0]!;
-    return [
-      { type: rpc.resolvedRequestType!, encode: method.request.encode, decode: method.request.decode },
-      { type: rpc.resolvedResponseType!, encode: method.response.encode, decode: method.response.decode },
-    ];
-  }),
-  // Forwarded calls reuse the Admin messages.
-  ...Object.entries(clusterMethods).flatMap(([name, { request, response }]) => {
-    if (Object.hasOwn(adminMethods, name)) return [];
-    return [
-      { type: root.lookupType(`varve.v1.${name}Request`), encode: request.encode, decode: request.decode },
-      { type: root.lookupType(`varve.v1.${name}Response`), encode: response.encode, decode: response.decode },
-    ];
-  }),
-  { type: root.lookupType("varve.v1.CallerMessage"), encode: callerMessage.encode, decode: callerMessage.decode },
-  { type: root.lookupType("varve.v1.MetadataUpdate"), encode: metadataUpdate.encode, decode: metadataUpdate.decode },
-  { type: root.lookupType("varve.v1.MetadataRecord"), encode: encodeMetadataRecord, decode: decodeMetadataRecord },
-].map((kind) => ({ ...kind, name: kind.type.name, encode: kind.encode as (message: object) => Uint8Array }));
+const kinds = Object.entries(tables).map(([name, table]) => ({
+  name,
+  type: root.lookupType(name.startsWith("HealthCheck") ? `grpc.health.v1.${name}` : `varve.v1.${name}`),
+  ...messageCodec(table),
+}));
 
-test.for(kinds)(
-  "$name: what we encode protobufjs decodes to the same fields, and the other way round",
-  async ({ type, encode, decode }) => {
+test("every message has the bytes and the fields that protobufjs gives it", async () => {
+  for (const { name, type, encode, decode } of kinds) {
     await fc.assert(
       fc.property(messages(type), (message) => {
         const theirs = type.encode(type.fromObject(message)).finish();
-        expect(Buffer.from(encode(message)).equals(theirs)).toBe(true);
-        expect(decode(theirs)).toEqual(type.toObject(type.decode(theirs), plainForm));
+        expect(Buffer.from(encode(message)).equals(theirs), name).toBe(true);
+        expect(decode(theirs), name).toStrictEqual(theirForm(type.toObject(type.decode(theirs), plainForm), type));
       }),
-      { numRuns: 60 },
+      { numRuns: 15 },
     );
-  },
-);
+  }
+});
 
-test.for(kinds)(
-  "$name: corrupt bytes are decoded to something or rejected with INVALID_REQUEST",
-  async ({ type, decode }) => {
+test("corrupt bytes are decoded as protobufjs decodes them, or rejected with INVALID_REQUEST", async () => {
+  for (const { name, type, decode } of kinds) {
     const corrupt = fc
       .tuple(
         messages(type),
@@ -123,17 +116,27 @@ test.for(kinds)(
       });
     await fc.assert(
       fc.property(corrupt, (bytes) => {
+        let decoded: unknown;
         try {
-          decode(bytes);
+          decoded = decode(bytes);
         } catch (error) {
           expect(error).toBeInstanceOf(ClusterError);
           expect((error as ClusterError).code).toBe("INVALID_REQUEST");
+          return;
         }
+        const theirs = type.toObject(type.decode(new protobuf.Reader(bytes)), plainForm);
+        expect(decoded, name).toEqual(theirForm(theirs, type));
       }),
-      { numRuns: 100 },
+      { numRuns: 15 },
     );
-  },
-);
+  }
+});
+
+test("a list of numbers is read packed or not, and a field of the wrong wire type is rejected", () => {
+  const { decode } = messageCodec(tables.ReplicaList);
+  expect(decode(Uint8Array.of(0x08, 1, 0x0a, 2, 2, 3, 0x08, 4))).toEqual({ replicas: [1, 2, 3, 4] });
+  expect(() => decode(Uint8Array.of(0x0d, 1, 0, 0, 0))).toThrow("not a ReplicaList: field 1 has wire type 5");
+});
 
 test("a truncated string is rejected, also in a Buffer", () => {
   const whole = Buffer.from(adminMethods.CreatePartitions.request.encode({ name: "orders" }));

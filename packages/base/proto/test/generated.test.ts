@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { generate } from "../generate.ts";
 
 const source = fileURLToPath(new URL("../src/", import.meta.url));
-const generated = await generate();
+const generated = generate();
 
 test("the generated files match the .proto files", () => {
   for (const name of readdirSync(source).filter((name) => name.endsWith(".gen.ts")))
@@ -17,6 +17,6 @@ test("the generated files match the .proto files", () => {
 test("the generated files have no enum and no permissive form that the encoders would not take", () => {
   for (const [name, text] of generated) {
     expect(text, name).not.toMatch(/^\s*(export )?(const )?enum /m);
-    expect(text, name).not.toMatch(/\bBuffer\b|\bLong\b(?!\(|\)|\.| \? )/);
+    expect(text, name).not.toMatch(/\b(?:Buffer|Long)\b/);
   }
 });

@@ -15,13 +15,9 @@ export function securityRecordOf({
 }: contract.MetadataRecord): SecurityRecord | undefined {
   if (user != null) return userRecordOf(user);
   if (removeUser != null) return { kind: "remove-user", name: removeUser.name };
-  if (acl != null) return { kind: "acl", acl: aclOf(acl) };
-  if (removeAcl != null) return { kind: "remove-acl", acl: aclOf(removeAcl) };
+  if (acl != null) return { kind: "acl", acl: acl as Acl };
+  if (removeAcl != null) return { kind: "remove-acl", acl: removeAcl as Acl };
   return quota == null ? undefined : quotaRecordOf(quota);
-}
-
-function aclOf({ keyPrefix, _keyPrefix, ...fields }: contract.AclRecord): Acl {
-  return (keyPrefix === undefined ? fields : { ...fields, keyPrefix }) as Acl;
 }
 
 function userRecordOf({ name, userId, credentials, accessKeys }: contract.UserRecord): UserRecord {

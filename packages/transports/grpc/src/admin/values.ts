@@ -7,13 +7,12 @@ import {
   errorTable,
   type Failure,
   type Offset,
-  type PartitionId,
   type TopicId,
   uuidFromText,
   uuidToText,
 } from "@varve/model";
 import type { contract } from "@varve/proto";
-import { entriesMax, topicConfigEntriesMax } from "../limits.ts";
+import { entriesMax } from "../limits.ts";
 
 const idLength = 16;
 
@@ -33,17 +32,6 @@ export function toTopicId(bytes: Uint8Array, field: string): TopicId {
 
 export function fromTopicId(topicId: TopicId): Uint8Array {
   return uuidFromText(topicId);
-}
-
-export function toPartitionId(message: { readonly topicId: Uint8Array; readonly partition: number }): PartitionId {
-  return { topicId: toTopicId(message.topicId, "topic_id"), partition: message.partition };
-}
-
-export function fromPartitionId({ topicId, partition }: PartitionId): {
-  readonly topicId: Uint8Array;
-  readonly partition: number;
-} {
-  return { topicId: fromTopicId(topicId), partition };
 }
 
 export function toOffset(value: number, field: string): Offset {
@@ -69,23 +57,6 @@ export function atLeast(min: number, value: number, field: string): number {
 export function required<T>(value: T | undefined, field: string): T {
   if (value === undefined) throw invalidRequest(`${field} is required`);
   return value;
-}
-
-/**
- * Converts a decoded bytes field to a plain Uint8Array. protobufjs may return a `Buffer`, whose `slice` does not
- * copy, or an array for an absent field.
- */
-export function toBytes(field: Uint8Array): Uint8Array {
-  return field.length === 0 ? new Uint8Array(0) : new Uint8Array(field.buffer, field.byteOffset, field.length);
-}
-
-/** Converts a config field to a Map, so that client-supplied keys cannot collide with `Object.prototype`. */
-export function toConfig(config: Readonly<Record<string, string>>): ReadonlyMap<string, string> {
-  const entries = Object.entries(config);
-  if (entries.length > topicConfigEntriesMax) {
-    throw invalidRequest(`the config has ${entries.length} keys, the limit is ${topicConfigEntriesMax}`);
-  }
-  return new Map(entries);
 }
 
 /** Converts the value of each outcome that has one. */

@@ -11,12 +11,14 @@ import type {
   TopicOutcome,
   TopicReference,
 } from "@varve/api";
+import { adminMethods } from "@varve/proto";
 import { fromFinding, toFinding } from "../admin/findings.ts";
 import { bounded, invalidRequest, mapOutcomes } from "../admin/values.ts";
 import { entriesMax } from "../limits.ts";
+import { rpcsOf } from "./rpc.ts";
 import { defineOperations, type Operations } from "./table.ts";
-import type * as values from "./values.gen.ts";
-import { type AdminService, adminService } from "./values.gen.ts";
+import type * as values from "./value-types.gen.ts";
+import type { AdminService } from "./value-types.gen.ts";
 
 /** The part of `ClusterApi` that is served as unary calls. Produce and fetch are streams. */
 export type AdminApi = Omit<ClusterApi, "produce" | "fetch">;
@@ -25,7 +27,7 @@ const noPartitions = { count: 0, first: [] };
 const noLoad = { replicas: 0, leaders: 0, bytes: 0 };
 
 export const adminOperations: Operations<AdminApi> = defineOperations<AdminApi, AdminService, keyof ControllerApi>(
-  adminService(),
+  rpcsOf(adminMethods),
   {
     describeCluster: { route: "any", request: [], result: "*" },
     initProducerId: { route: "any", request: [], result: "*" },

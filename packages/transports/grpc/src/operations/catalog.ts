@@ -8,13 +8,15 @@ import {
   catalogLimits,
 } from "@varve/api";
 import { ClusterError } from "@varve/model";
+import { catalogMethods } from "@varve/proto";
 import { oneOf } from "../security/values.ts";
+import { rpcsOf } from "./rpc.ts";
 import { defineOperations, type Operations } from "./table.ts";
-import type * as wire from "./values.gen.ts";
-import { catalogService } from "./values.gen.ts";
+import type * as wire from "./value-types.gen.ts";
+import type { CatalogService } from "./value-types.gen.ts";
 
-export const catalogOperations: Operations<CatalogPeerApi> = defineOperations<CatalogPeerApi, wire.CatalogService>(
-  catalogService(),
+export const catalogOperations: Operations<CatalogPeerApi> = defineOperations<CatalogPeerApi, CatalogService>(
+  rpcsOf(catalogMethods),
   {
     readCatalog: {
       route: "coordinator",

@@ -3,14 +3,16 @@
 import type { ControllerApi, NodeApi, SecurityApi } from "@varve/api";
 import { baseFeatureLevels } from "@varve/model";
 import type { contract } from "@varve/proto";
+import { clusterMethods } from "@varve/proto";
 import { fromFinding, toFinding } from "../admin/findings.ts";
 import { entriesMax } from "../limits.ts";
 import { type AdminApi, adminOperations } from "./admin.ts";
+import { rpcsOf } from "./rpc.ts";
 import { securityOperations } from "./security.ts";
 import { defineOperations, forwarded, type Operations } from "./table.ts";
-import { type ClusterService, clusterService } from "./values.gen.ts";
+import type { ClusterService } from "./value-types.gen.ts";
 
-const service = clusterService();
+const service = rpcsOf<ClusterService>(clusterMethods);
 /** A node's phases, indexed by the numbers of the `NodePhase` enum. */
 const nodePhases = [undefined, "starting", "running", "waiting", "leaving"] as const;
 const memoryReportBounds = { resident: entriesMax, led: entriesMax, copies: entriesMax };

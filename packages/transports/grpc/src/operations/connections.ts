@@ -1,11 +1,13 @@
 // The row of the Connections service. See table.ts.
 
 import { type ConnectionApi, listedConnectionsMax } from "@varve/api";
+import { connectionMethods } from "@varve/proto";
+import { rpcsOf } from "./rpc.ts";
 import { defineOperations, type Operations } from "./table.ts";
-import { type ConnectionService, connectionService } from "./values.gen.ts";
+import type { ConnectionService } from "./value-types.gen.ts";
 
 export const connectionOperations: Operations<ConnectionApi> = defineOperations<ConnectionApi, ConnectionService>(
-  connectionService(),
+  rpcsOf(connectionMethods),
   {
     listConnections: {
       route: "broker",

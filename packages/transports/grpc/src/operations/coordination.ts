@@ -1,15 +1,17 @@
 // The rows of the Coordination service: what brokers ask of each other for transactions and queues. See table.ts.
 
 import type { JobPeerApi, QueueApi, QueuePeerApi, QueueStateBlock, TransactionPeerApi } from "@varve/api";
+import { coordinationMethods } from "@varve/proto";
 import { mapOutcomes, onePerItem } from "../admin/values.ts";
 import { entriesMax, groupPartitionsMax } from "../limits.ts";
 import { toProducer, toProtocol, toTransactionOutcome } from "../transactions/values.ts";
 import { jobPeerOperations } from "./job-coordination.ts";
 import { fromQueueHeartbeat, queueOperations, toQueueHeartbeat } from "./queues.ts";
+import { rpcsOf } from "./rpc.ts";
 import { defineOperations, forwarded, type Operations } from "./table.ts";
-import { type CoordinationService, coordinationService } from "./values.gen.ts";
+import type { CoordinationService } from "./value-types.gen.ts";
 
-const service = coordinationService();
+const service = rpcsOf<CoordinationService>(coordinationMethods);
 
 export const transactionPeerOperations: Operations<TransactionPeerApi> = defineOperations<
   TransactionPeerApi,

@@ -1,13 +1,15 @@
 // The rows of the Exchanges service. See table.ts.
 
 import { declarationsPerCallMax, type ExchangeApi, listedDeclarationsMax, listedVirtualHostsMax } from "@varve/api";
+import { exchangeMethods } from "@varve/proto";
+import { rpcsOf } from "./rpc.ts";
 import { defineOperations, type Operations } from "./table.ts";
-import { type ExchangeService, exchangeService } from "./values.gen.ts";
+import type { ExchangeService } from "./value-types.gen.ts";
 
 const each = (max: number) => ({ exchanges: max, queues: max, bindings: max });
 
 export const exchangeOperations: Operations<ExchangeApi> = defineOperations<ExchangeApi, ExchangeService>(
-  exchangeService(),
+  rpcsOf(exchangeMethods),
   {
     listDeclarations: {
       route: "any",

@@ -2,18 +2,20 @@
 
 import { type GroupApi, type MemberDescription, topicsPerWaitMax, waitsPerReportMax } from "@varve/api";
 import { commitOffsetsMax } from "@varve/model";
+import { groupMethods } from "@varve/proto";
 import { invalidRequest, onePerItem } from "../admin/values.ts";
 import { checkPartitions, toSettings } from "../groups/values.ts";
 import { groupTopicsMax } from "../limits.ts";
+import { rpcsOf } from "./rpc.ts";
 import { defineOperations, type Operations } from "./table.ts";
-import type * as values from "./values.gen.ts";
-import { type GroupService, groupService } from "./values.gen.ts";
+import type * as values from "./value-types.gen.ts";
+import type { GroupService } from "./value-types.gen.ts";
 
 /** The part of `GroupApi` that is served as unary calls. Heartbeats share a stream instead. */
 type UnaryGroupApi = Omit<GroupApi, "heartbeat">;
 
 export const groupOperations: Operations<UnaryGroupApi> = defineOperations<UnaryGroupApi, GroupService>(
-  groupService(),
+  rpcsOf(groupMethods),
   {
     findCoordinator: { route: "any", request: ["groupId"], result: "*" },
     commitOffsets: {

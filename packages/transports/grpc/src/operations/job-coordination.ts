@@ -2,13 +2,15 @@
 
 import type { JobApi, JobPeerApi } from "@varve/api";
 import { jobClaimsMax } from "@varve/model";
+import { jobCoordinationMethods } from "@varve/proto";
 import { onePerItem } from "../admin/values.ts";
 import { entriesMax } from "../limits.ts";
 import { jobOperations } from "./jobs.ts";
+import { rpcsOf } from "./rpc.ts";
 import { defineOperations, forwarded, type Operations } from "./table.ts";
-import { type JobCoordinationService, jobCoordinationService } from "./values.gen.ts";
+import type { JobCoordinationService } from "./value-types.gen.ts";
 
-const service = jobCoordinationService();
+const service = rpcsOf<JobCoordinationService>(jobCoordinationMethods);
 
 export const jobPeerOperations: Operations<JobPeerApi> = {
   ...forwarded(jobOperations, service),

@@ -16,21 +16,23 @@ import {
   followedJobsMax,
   revocationWaitMsMax,
 } from "@varve/model";
+import { queueMethods } from "@varve/proto";
 import { atLeast, invalidRequest, mapOutcomes, onePerItem, required } from "../admin/values.ts";
 import { checkPartitions } from "../groups/values.ts";
 import { acquireWaitMsMax, entriesMax, fetchBytesMax, groupTopicsMax, throttledFetchMsMax } from "../limits.ts";
 import { checkRange, fromAcknowledgement, toAcknowledgement, withinRequestLimits } from "../queues/acknowledgements.ts";
 import { oneOf } from "../security/values.ts";
 import { repeatedPartition } from "../server/request-validation.ts";
+import { rpcsOf } from "./rpc.ts";
 import { defineOperations, type Operations } from "./table.ts";
-import type * as values from "./values.gen.ts";
-import { type QueueService, queueService } from "./values.gen.ts";
+import type * as values from "./value-types.gen.ts";
+import type { QueueService } from "./value-types.gen.ts";
 
 const jobStates: readonly JobState[] = ["ready", "locked", "delayed", "blocked", "dead"];
 const jobChanges: readonly JobChangeRequest["action"][] = ["cancel", "abort", "promote", "reopen"];
 
 export const queueOperations: Operations<QueueApi> = defineOperations<QueueApi, QueueService, keyof QueuePeerApi>(
-  queueService(),
+  rpcsOf(queueMethods),
   {
     acquire: {
       route: "leader",

@@ -1,10 +1,7 @@
-// A unary RPC in terms of values. values.gen.ts has one for each method of the .proto files.
+// A unary RPC in terms of values. value-types.gen.ts has its types for each method of the .proto files.
 
-import type { MessageCodec, MethodCodec } from "@varve/proto";
-import { bounded } from "../admin/values.ts";
-
-/** The most elements of repeated fields, by their name at any depth of a message. */
-export type Bounds<List extends string = string> = { readonly [Name in List]?: number };
+import { decodeWith, encodeWith, type MethodCodec, type Table } from "@varve/proto";
+import { type Bounds, valueCoderOf } from "./value-coder.ts";
 
 /** Encodes and decodes one protobuf message type. `List` names the message's repeated fields. */
 export interface ValueCodec<Input, Value, List extends string> {
@@ -23,31 +20,22 @@ export interface Rpc<Request, Response> {
   readonly response: Response;
 }
 
-export function rpc<A, B, C, D, RequestInput, Request, ResponseInput, Response>(
-  { path, request, response }: MethodCodec<A, B, C, D>,
-  toRequest: (message: B, bounds: Bounds) => Request,
-  fromRequest: (value: RequestInput) => A,
-  toResponse: (message: D, bounds: Bounds) => Response,
-  fromResponse: (value: ResponseInput) => C,
-): Rpc<ValueCodec<RequestInput, Request, string>, ValueCodec<ResponseInput, Response, string>> {
-  return {
-    path,
-    request: valueCodec(request, toRequest, fromRequest),
-    response: valueCodec(response, toResponse, fromResponse),
-  };
+/** Returns the RPCs of a service's methods, under the names of the API's methods. */
+export function rpcsOf<Service>(
+  methods: Readonly<Record<Capitalize<keyof Service & string>, MethodCodec<never, unknown, never, unknown>>>,
+): Service {
+  const entries = Object.entries<MethodCodec<never, unknown, never, unknown>>(methods).map(
+    ([name, { path, request, response }]) => [
+      name.charAt(0).toLowerCase() + name.slice(1),
+      { path, request: valueCodec(request.table), response: valueCodec(response.table) },
+    ],
+  );
+  return Object.fromEntries(entries);
 }
 
-function valueCodec<MessageInput, Message, Input, Value>(
-  codec: MessageCodec<MessageInput, Message>,
-  toValue: (message: Message, bounds: Bounds) => Value,
-  fromValue: (value: Input) => MessageInput,
-): ValueCodec<Input, Value, string> {
+function valueCodec(table: Table): ValueCodec<unknown, unknown, string> {
   return {
-    encode: (value) => codec.encode(fromValue(value)),
-    decode: (bytes, bounds) => toValue(codec.decode(bytes), bounds),
+    encode: (value) => encodeWith(valueCoderOf(table), value),
+    decode: (bytes, bounds) => decodeWith(valueCoderOf(table), table, bytes, bounds),
   };
-}
-
-export function withinBound<T>(items: readonly T[], field: string, max: number | undefined): readonly T[] {
-  return max === undefined ? items : bounded(items, field, max);
 }

@@ -2,13 +2,15 @@
 
 import type { ScheduleApi, ScheduleDefinition, ScheduleDescription } from "@varve/api";
 import { scheduleLimits } from "@varve/model";
+import { scheduleMethods } from "@varve/proto";
 import { required } from "../admin/values.ts";
+import { rpcsOf } from "./rpc.ts";
 import { defineOperations, type Operations } from "./table.ts";
-import type * as values from "./values.gen.ts";
-import { type ScheduleService, scheduleService } from "./values.gen.ts";
+import type * as values from "./value-types.gen.ts";
+import type { ScheduleService } from "./value-types.gen.ts";
 
 export const scheduleOperations: Operations<ScheduleApi> = defineOperations<ScheduleApi, ScheduleService>(
-  scheduleService(),
+  rpcsOf(scheduleMethods),
   {
     upsertSchedule: {
       route: "any",

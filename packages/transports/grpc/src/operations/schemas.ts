@@ -12,11 +12,13 @@ import {
   schemaFormats,
   type VersionedSchema,
 } from "@varve/api";
+import { schemaMethods } from "@varve/proto";
 import { required } from "../admin/values.ts";
 import { oneOf } from "../security/values.ts";
+import { rpcsOf } from "./rpc.ts";
 import { defineOperations, type Operations } from "./table.ts";
-import type * as values from "./values.gen.ts";
-import { type SchemaService, schemaService } from "./values.gen.ts";
+import type * as values from "./value-types.gen.ts";
+import type { SchemaService } from "./value-types.gen.ts";
 
 const settingNames = ["compatibility", "mode", "normalize", "compatibilityPolicy", "protobufMapEntries"] as const;
 /** The most references that a schema message may list. The registry's own limit is lower. */
@@ -31,7 +33,7 @@ const report = {
 };
 
 export const schemaOperations: Operations<SchemaServiceApi> = defineOperations<SchemaServiceApi, SchemaService>(
-  schemaService(),
+  rpcsOf(schemaMethods),
   {
     listSubjects: {
       route: "any",

@@ -2,6 +2,7 @@
 
 import type { ControllerApi, SecurityApi } from "@varve/api";
 import { saslMechanisms } from "@varve/model";
+import { securityMethods } from "@varve/proto";
 import { mapOutcomes } from "../admin/values.ts";
 import { entriesMax } from "../limits.ts";
 import {
@@ -22,14 +23,15 @@ import {
   toUserChange,
   withMechanism,
 } from "../security/values.ts";
+import { rpcsOf } from "./rpc.ts";
 import { defineOperations, type Operations } from "./table.ts";
-import { type SecurityService, securityService } from "./values.gen.ts";
+import type { SecurityService } from "./value-types.gen.ts";
 
 export const securityOperations: Operations<SecurityApi> = defineOperations<
   SecurityApi,
   SecurityService,
   keyof ControllerApi
->(securityService(), {
+>(rpcsOf(securityMethods), {
   listUsers: {
     route: "any",
     request: [],

@@ -8,10 +8,11 @@
 //     result: "nothing",
 //   },
 //
-// Fields are those of values.gen.ts, where ids, offsets, maps and outcomes already have their API types.
+// Fields are those of value-types.gen.ts, where ids, offsets, maps and outcomes already have their API types.
 
 import type { NodeId } from "@varve/model";
-import type { Bounds, Rpc, ValueCodec } from "./rpc.ts";
+import type { Rpc, ValueCodec } from "./rpc.ts";
+import type { Bounds } from "./value-coder.ts";
 
 /** The node to which the caller must send the call. "broker" is the one that the request names. */
 type DirectRoute = "any" | "broker" | "leader" | "coordinator" | "controller";

@@ -2,6 +2,7 @@
 
 import type { TransactionApi } from "@varve/api";
 import { commitOffsetsMax } from "@varve/model";
+import { transactionMethods } from "@varve/proto";
 import { onePerItem, required } from "../admin/values.ts";
 import {
   toProducer,
@@ -10,9 +11,10 @@ import {
   toTransactionalId,
   toTransactionOutcome,
 } from "../transactions/values.ts";
+import { rpcsOf } from "./rpc.ts";
 import { defineOperations, type Operations } from "./table.ts";
-import type * as values from "./values.gen.ts";
-import { type TransactionService, transactionService } from "./values.gen.ts";
+import type * as values from "./value-types.gen.ts";
+import type { TransactionService } from "./value-types.gen.ts";
 
 const byTransactionalId = {
   decode: ({ transactionalId }: values.AbortTransactionRequest): [string] => [toTransactionalId(transactionalId)],
@@ -25,7 +27,7 @@ const producerResult = {
 };
 
 export const transactionOperations: Operations<TransactionApi> = defineOperations<TransactionApi, TransactionService>(
-  transactionService(),
+  rpcsOf(transactionMethods),
   {
     findTransactionCoordinator: { route: "any", request: byTransactionalId, result: "*" },
     initTransactions: {

@@ -5,7 +5,7 @@ import { acknowledgementsMax, deadLetterCauseLengthMax, deadLetterStackLengthMax
 import { type contract, jobActions } from "@varve/proto";
 import { atLeast, invalidRequest } from "../admin/values.ts";
 import { adminRequestBytesMax } from "../limits.ts";
-import type * as values from "../operations/values.gen.ts";
+import type * as values from "../operations/value-types.gen.ts";
 
 /** An upper bound for the encoded size of an acknowledge request without its acknowledgements. */
 const requestHeadBytes = 2_048;

@@ -15,7 +15,7 @@ import {
   scramMechanisms,
 } from "@varve/model";
 import { invalidRequest } from "../admin/values.ts";
-import type * as wire from "../operations/values.gen.ts";
+import type * as wire from "../operations/value-types.gen.ts";
 
 const permissions = ["allow", "deny"] as const;
 const patternTypes = ["literal", "prefixed"] as const;
