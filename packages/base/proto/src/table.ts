@@ -25,7 +25,7 @@ export interface Field extends ValueRule {
 
 /** The rule by which a field appears in the API's values. Plain messages ignore it. */
 export interface ValueRule {
-  /** Its name in the API, if that differs. */
+  /** The name in the API, if that differs. */
   readonly property?: string;
   /** The check or conversion of each element. A number is an integer's minimum. */
   readonly as?: "topicId" | "uuid" | "offset" | "safeInteger" | number;
