@@ -1,6 +1,7 @@
 // Checks of the installed libraries: the documented examples, their types, and bundles.
 
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { rolldown } from "rolldown";
 import { clientPages, exampleAddress, exampleOutput, examplesOf, selfContainedPages } from "../../support/examples.ts";
@@ -36,6 +37,14 @@ assert.match(defineOutbox({ name: "shop" }).sql, /CREATE TABLE/);
 export async function checkIntegrations(project: Project): Promise<void> {
   project.write("integrations.mjs", useIntegrations);
   await project.run("node", "integrations.mjs");
+}
+
+/** Checks that the SDK's main file is under 1 MB, and lacks the tables of the messages between nodes. */
+export function checkSdkSize(project: Project): void {
+  const source = readFileSync(project.path("node_modules/@varve/client/dist/index.cjs"), "utf8");
+  assert.ok(source.length < 1_000_000, `index.cjs has ${source.length} characters`);
+  assert.ok(source.includes('"CommitOffsetsRequest"'));
+  for (const name of ["RegisterBrokerRequest", "MetadataRecord"]) assert.ok(!source.includes(`"${name}"`), name);
 }
 
 /** Compiles the examples strictly and runs them. Needs a Node that runs TypeScript and `await using`. */

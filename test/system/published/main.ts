@@ -11,7 +11,7 @@ import { formatMessage } from "publint/utils";
 import { readPage } from "../../support/examples.ts";
 import { checkTracing, installTraced } from "../recipes/recipes.ts";
 import { checkCommand, checkLibraryDependencies, checkSecurity, snapshotRepository, withCluster } from "./command.ts";
-import { checkBundles, checkExamples, checkIntegrations, checkNodeApis } from "./libraries.ts";
+import { checkBundles, checkExamples, checkIntegrations, checkNodeApis, checkSdkSize } from "./libraries.ts";
 import { installNode, Project, pack, toolchains } from "./project.ts";
 
 const tools = ["jest@30.5.2", "kafkajs@2.2.4", "zod@4.7.4", "esbuild@0.28.2", "@types/node@20.19"];
@@ -86,6 +86,7 @@ async function main(directory: string): Promise<void> {
   await step("NestJS and PostgreSQL libraries, npm 12", () => checkIntegrations(newestApp));
 
   await step("certificates and JWTs, Node 20", () => checkSecurity(app, localBin));
+  await step("the SDK holds only its own messages", async () => checkSdkSize(app));
   await step("libraries need no X.509 or JWT library", async () => checkLibraryDependencies(app));
 
   cpSync(join(import.meta.dirname, "app"), app.directory, { recursive: true });
