@@ -1,16 +1,14 @@
 // Exceptions to the conventions of generate-tables.ts. A new field rarely needs one.
 
-export interface FieldRule {
+import type { ValueRule } from "./src/table.ts";
+
+export interface FieldRule extends Pick<ValueRule, "isOptional" | "zeroIsUndefined"> {
   /** Its name in the API. */
   readonly name?: string;
   /** An integer is an offset, is checked by its operation or not at all, or has this minimum. */
   readonly range?: "offset" | "unchecked" | number;
   /** A string's type in the API. It is only displayed, so names from a newer broker pass through. */
   readonly displayedAs?: string;
-  /** The value lacks the property when the field is unset or empty. */
-  readonly isOptional?: true;
-  /** The wire has 0 where the API has undefined. */
-  readonly zeroIsUndefined?: true;
 }
 
 /** By `Message.field`. */

@@ -15,8 +15,7 @@ function elementType(field: protobuf.Field, suffix: Suffix): string {
   if (resolvedType !== null) return isPartitionId(resolvedType) ? "PartitionId" : resolvedType.name + suffix;
   if (field.map) return "ReadonlyMap<string, string>";
   const conversion = conversionOf(field);
-  if (conversion === "topicId") return "TopicId";
-  if (conversion === "uuid") return "string";
+  if (conversion === "uuid") return field.name.startsWith("topicId") ? "TopicId" : "string";
   return conversion === "offset" && suffix === "" ? "Offset" : (ruleOf(field).displayedAs ?? scalarTypeOf(field));
 }
 

@@ -12,7 +12,6 @@ export type Writer = protobuf.Writer;
 export class FieldLayout {
   readonly index: number;
   readonly isList: boolean;
-  /** For a nested message, it reads only the position to give to {@link enter}. */
   readonly scalar: Scalar;
   readonly #tag: number;
   readonly #isPacked: boolean;
@@ -68,6 +67,7 @@ export class FieldLayout {
   }
 }
 
+/** Stands in for a nested message in a scan: `read` skips it, and returns its position for {@link enter}. */
 const nestedMessage: Scalar = {
   wireType: wireTypes.delimited,
   initial: undefined,
@@ -139,7 +139,7 @@ export function encodeWith<Context>(coder: Coder<Context>, value: unknown): Uint
 /** @throws {ClusterError} INVALID_REQUEST for a malformed message. */
 export function decodeWith<Context>(coder: Coder<Context>, table: Table, bytes: Uint8Array, context: Context): unknown {
   try {
-    // Given a Buffer, protobufjs would accept truncated strings, and return views whose `slice` does not copy.
+    // `Reader.create` would accept truncated strings in a Buffer, whose views also have a `slice` that does not copy.
     return coder.read(new protobuf.Reader(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)), context);
   } catch (error) {
     if (error instanceof ClusterError) throw error;

@@ -9,7 +9,7 @@ export type Table = () => {
   /** In the order of their numbers, which is also the order on the wire. */
   readonly fields: readonly Field[];
   /** The message exists only because protobuf has no nested or optional lists. Its value in the API is the list. */
-  readonly isList?: true;
+  readonly isListWrapper?: true;
 };
 
 export interface Field extends ValueRule {
@@ -28,7 +28,7 @@ export interface ValueRule {
   /** The name in the API, if that differs. */
   readonly property?: string;
   /** The check or conversion of each element. A number is an integer's minimum. */
-  readonly as?: "topicId" | "uuid" | "offset" | "safeInteger" | number;
+  readonly as?: "uuid" | "offset" | "safeInteger" | number;
   /** The value lacks the property when the field is unset or empty. */
   readonly isOptional?: true;
   /** The wire has 0 where the API has undefined. */

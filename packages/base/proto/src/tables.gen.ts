@@ -25,7 +25,7 @@ export const PipelineTopic: Table = () => ({ name: "PipelineTopic", fields: [
 ] });
 export const TopicSummary: Table = () => ({ name: "TopicSummary", fields: [
   { number: 1, name: "name", type: "string" },
-  { number: 2, name: "topicId", type: "bytes", as: "topicId" },
+  { number: 2, name: "topicId", type: "bytes", as: "uuid" },
   { number: 3, name: "partitionCount", type: "uint32" },
   { number: 4, name: "replicationFactor", type: "uint32" },
   { number: 5, name: "pipeline", type: PipelineTopic, isOptional: true },
@@ -36,7 +36,7 @@ export const ListTopicsResponse: Table = () => ({ name: "ListTopicsResponse", fi
 ] });
 export const DescribeTopicsRequest: Table = () => ({ name: "DescribeTopicsRequest", fields: [
   { number: 1, name: "names", type: "string", label: "repeated" },
-  { number: 2, name: "topicIds", type: "bytes", label: "repeated", as: "topicId" },
+  { number: 2, name: "topicIds", type: "bytes", label: "repeated", as: "uuid" },
 ] });
 export const Error: Table = () => ({ name: "Error", fields: [
   { number: 1, name: "code", type: "int32" },
@@ -56,7 +56,7 @@ export const Growth: Table = () => ({ name: "Growth", fields: [
 export const TopicDescription: Table = () => ({ name: "TopicDescription", fields: [
   { number: 1, name: "error", type: Error },
   { number: 2, name: "name", type: "string" },
-  { number: 3, name: "topicId", type: "bytes", as: "topicId" },
+  { number: 3, name: "topicId", type: "bytes", as: "uuid" },
   { number: 4, name: "partitions", type: PartitionDescription, label: "repeated" },
   { number: 5, name: "pipeline", type: PipelineTopic, isOptional: true },
   { number: 6, name: "growths", type: Growth, label: "repeated", isOptional: true },
@@ -80,7 +80,7 @@ export const DescribeTopicsResponse: Table = () => ({ name: "DescribeTopicsRespo
   { number: 2, name: "metadataVersion", type: MetadataVersion, isOptional: true },
   { number: 3, name: "recordLimits", type: RecordLimits, label: "repeated" },
 ] });
-export const ReplicaList: Table = () => ({ name: "ReplicaList", isList: true, fields: [
+export const ReplicaList: Table = () => ({ name: "ReplicaList", isListWrapper: true, fields: [
   { number: 1, name: "replicas", type: "int32", label: "repeated" },
 ] });
 export const NewTopic: Table = () => ({ name: "NewTopic", fields: [
@@ -98,7 +98,7 @@ export const CreateTopicsRequest: Table = () => ({ name: "CreateTopicsRequest", 
 export const CreatedTopic: Table = () => ({ name: "CreatedTopic", fields: [
   { number: 1, name: "error", type: Error },
   { number: 2, name: "name", type: "string" },
-  { number: 3, name: "topicId", type: "bytes", as: "topicId" },
+  { number: 3, name: "topicId", type: "bytes", as: "uuid" },
   { number: 4, name: "partitionCount", type: "int32" },
   { number: 5, name: "replicationFactor", type: "int32" },
 ] });
@@ -108,12 +108,12 @@ export const CreateTopicsResponse: Table = () => ({ name: "CreateTopicsResponse"
 ] });
 export const DeleteTopicsRequest: Table = () => ({ name: "DeleteTopicsRequest", fields: [
   { number: 1, name: "names", type: "string", label: "repeated" },
-  { number: 2, name: "topicIds", type: "bytes", label: "repeated", as: "topicId" },
+  { number: 2, name: "topicIds", type: "bytes", label: "repeated", as: "uuid" },
 ] });
 export const DeletedTopic: Table = () => ({ name: "DeletedTopic", fields: [
   { number: 1, name: "error", type: Error },
   { number: 2, name: "name", type: "string" },
-  { number: 3, name: "topicId", type: "bytes", as: "topicId" },
+  { number: 3, name: "topicId", type: "bytes", as: "uuid" },
 ] });
 export const DeleteTopicsResponse: Table = () => ({ name: "DeleteTopicsResponse", fields: [
   { number: 1, name: "topics", type: DeletedTopic, label: "repeated" },
@@ -186,7 +186,7 @@ export const AlterSettingsRequest: Table = () => ({ name: "AlterSettingsRequest"
 export const AlterSettingsResponse: Table = () => ({ name: "AlterSettingsResponse", fields: [
 ] });
 export const ReplicaToDescribe: Table = () => ({ name: "ReplicaToDescribe", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId" },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid" },
   { number: 2, name: "partition", type: "int32" },
 ] });
 export const DescribeReplicasRequest: Table = () => ({ name: "DescribeReplicasRequest", fields: [
@@ -210,7 +210,7 @@ export const DescribeReplicasResponse: Table = () => ({ name: "DescribeReplicasR
   { number: 1, name: "results", type: ReplicaSizeResult, label: "repeated" },
 ] });
 export const DeleteRecordsEntry: Table = () => ({ name: "DeleteRecordsEntry", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "beforeOffset", type: "int64", label: "optional", property: "before", as: "offset" },
 ] });
@@ -235,7 +235,7 @@ export const TimeScan: Table = () => ({ name: "TimeScan", fields: [
   { number: 4, name: "untilMs", type: "int64" },
 ] });
 export const ListOffsetsEntry: Table = () => ({ name: "ListOffsetsEntry", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "earliest", type: Earliest, label: "optional", oneof: "position" },
   { number: 4, name: "latest", type: Latest, label: "optional", oneof: "position" },
@@ -293,7 +293,7 @@ export const BrokerHealth: Table = () => ({ name: "BrokerHealth", fields: [
 ] });
 export const AffectedPartition: Table = () => ({ name: "AffectedPartition", fields: [
   { number: 1, name: "topicName", type: "string" },
-  { number: 2, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 2, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 3, name: "partition", type: "int32", isInId: true },
 ] });
 export const AffectedPartitions: Table = () => ({ name: "AffectedPartitions", fields: [
@@ -344,7 +344,7 @@ export const DescribeTrafficResponse: Table = () => ({ name: "DescribeTrafficRes
   { number: 4, name: "fetchedBytes", type: "int64", as: "safeInteger" },
 ] });
 export const PartitionToElect: Table = () => ({ name: "PartitionToElect", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId" },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid" },
   { number: 2, name: "partition", type: "int32" },
 ] });
 export const ElectLeadersRequest: Table = () => ({ name: "ElectLeadersRequest", fields: [
@@ -353,7 +353,7 @@ export const ElectLeadersRequest: Table = () => ({ name: "ElectLeadersRequest", 
 ] });
 export const ElectedLeader: Table = () => ({ name: "ElectedLeader", fields: [
   { number: 1, name: "error", type: Error },
-  { number: 2, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 2, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 3, name: "partition", type: "int32", isInId: true },
   { number: 4, name: "leaderId", type: "int32", property: "leader" },
 ] });
@@ -361,7 +361,7 @@ export const ElectLeadersResponse: Table = () => ({ name: "ElectLeadersResponse"
   { number: 1, name: "results", type: ElectedLeader, label: "repeated" },
 ] });
 export const Reassignment: Table = () => ({ name: "Reassignment", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "replicas", type: "int32", label: "repeated" },
   { number: 4, name: "throttleBytesPerSecond", type: "int64", as: 0, isOptional: true },
@@ -457,7 +457,7 @@ export const AddControllerResponse: Table = () => ({ name: "AddControllerRespons
 ] });
 export const ChecksumRecordsRequest: Table = () => ({ name: "ChecksumRecordsRequest", fields: [
   { number: 1, name: "brokerId", type: "int32" },
-  { number: 2, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 2, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 3, name: "partition", type: "int32", isInId: true },
   { number: 4, name: "fromOffset", type: "int64", as: "offset" },
   { number: 5, name: "belowOffset", type: "int64", as: "offset" },
@@ -473,7 +473,7 @@ export const ListArchivedTopicsRequest: Table = () => ({ name: "ListArchivedTopi
 ] });
 export const ArchivedTopic: Table = () => ({ name: "ArchivedTopic", fields: [
   { number: 1, name: "clusterId", type: "string" },
-  { number: 2, name: "topicId", type: "bytes", as: "topicId" },
+  { number: 2, name: "topicId", type: "bytes", as: "uuid" },
   { number: 3, name: "name", type: "string" },
   { number: 4, name: "partitionCount", type: "int32" },
   { number: 5, name: "writtenAtMs", type: "int64", as: "safeInteger" },
@@ -485,7 +485,7 @@ export const ListArchivedTopicsResponse: Table = () => ({ name: "ListArchivedTop
 ] });
 export const ArchiveSource: Table = () => ({ name: "ArchiveSource", fields: [
   { number: 1, name: "clusterId", type: "string" },
-  { number: 2, name: "topicId", type: "bytes", as: "topicId" },
+  { number: 2, name: "topicId", type: "bytes", as: "uuid" },
 ] });
 export const DescribeArchivedTopicRequest: Table = () => ({ name: "DescribeArchivedTopicRequest", fields: [
   { number: 1, name: "source", type: ArchiveSource },
@@ -514,7 +514,7 @@ export const DescribeArchivedTopicResponse: Table = () => ({ name: "DescribeArch
 export const RestorePartitionRequest: Table = () => ({ name: "RestorePartitionRequest", fields: [
   { number: 1, name: "brokerId", type: "int32" },
   { number: 2, name: "source", type: ArchiveSource },
-  { number: 3, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 3, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 4, name: "partition", type: "int32", isInId: true },
   { number: 5, name: "allowGaps", type: "bool" },
 ] });
@@ -526,7 +526,7 @@ export const ExportMetadataRequest: Table = () => ({ name: "ExportMetadataReques
   { number: 1, name: "after", type: "string" },
 ] });
 export const ExportedTopic: Table = () => ({ name: "ExportedTopic", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId" },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid" },
   { number: 2, name: "name", type: "string" },
   { number: 3, name: "config", type: mapEntry, label: "map" },
   { number: 4, name: "inherited", type: mapEntry, label: "map" },
@@ -545,7 +545,7 @@ export const ExportMetadataResponse: Table = () => ({ name: "ExportMetadataRespo
   { number: 7, name: "topics", type: ExportedTopic, label: "repeated" },
   { number: 8, name: "next", type: "string" },
   { number: 9, name: "installationId", type: "string" },
-  { number: 10, name: "topicIds", type: "bytes", label: "repeated", property: "deletedTopicIds", as: "topicId" },
+  { number: 10, name: "topicIds", type: "bytes", label: "repeated", property: "deletedTopicIds", as: "uuid" },
 ] });
 export const DescribeExtentsRequest: Table = () => ({ name: "DescribeExtentsRequest", fields: [
   { number: 1, name: "partitions", type: ReplicaToDescribe, label: "repeated" },
@@ -560,7 +560,7 @@ export const DescribeExtentsResponse: Table = () => ({ name: "DescribeExtentsRes
   { number: 1, name: "results", type: LogExtentResult, label: "repeated" },
 ] });
 export const ReadBatchesRequest: Table = () => ({ name: "ReadBatchesRequest", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "leaderEpoch", type: "int32" },
   { number: 4, name: "fromOffset", type: "int64", as: "offset" },
@@ -584,7 +584,7 @@ export const ReleaseCommitsResponse: Table = () => ({ name: "ReleaseCommitsRespo
   { number: 1, name: "wasHeld", type: "bool" },
 ] });
 export const RestoredTopicSpec: Table = () => ({ name: "RestoredTopicSpec", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId" },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid" },
   { number: 2, name: "name", type: "string" },
   { number: 3, name: "config", type: mapEntry, label: "map" },
   { number: 4, name: "inherited", type: mapEntry, label: "map" },
@@ -593,7 +593,7 @@ export const RestoredTopicSpec: Table = () => ({ name: "RestoredTopicSpec", fiel
   { number: 7, name: "leaderEpochs", type: "int32", label: "repeated", as: 1 },
 ] });
 export const TopicGrowths: Table = () => ({ name: "TopicGrowths", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId" },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid" },
   { number: 2, name: "growths", type: Growth, label: "repeated" },
 ] });
 export const RestoreMetadataRequest: Table = () => ({ name: "RestoreMetadataRequest", fields: [
@@ -601,7 +601,7 @@ export const RestoreMetadataRequest: Table = () => ({ name: "RestoreMetadataRequ
   { number: 2, name: "records", type: "bytes", label: "repeated" },
   { number: 3, name: "topics", type: RestoredTopicSpec, label: "repeated" },
   { number: 4, name: "keepsTopicIds", type: "bool" },
-  { number: 5, name: "topicIds", type: "bytes", label: "repeated", property: "finishedTopicIds", as: "topicId" },
+  { number: 5, name: "topicIds", type: "bytes", label: "repeated", property: "finishedTopicIds", as: "uuid" },
   { number: 6, name: "validateOnly", type: "bool" },
   { number: 15, name: "replicaBytes", type: "int64", label: "optional", as: "safeInteger" },
   { number: 16, name: "grownTopics", type: TopicGrowths, label: "repeated", isOptional: true },
@@ -609,7 +609,7 @@ export const RestoreMetadataRequest: Table = () => ({ name: "RestoreMetadataRequ
 export const RestoreMetadataResponse: Table = () => ({ name: "RestoreMetadataResponse", fields: [
 ] });
 export const RestoreBatchesRequest: Table = () => ({ name: "RestoreBatchesRequest", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "restoreId", type: "string" },
   { number: 4, name: "batches", type: "bytes" },
@@ -687,7 +687,7 @@ export const DescribeMetadataIndexResponse: Table = () => ({ name: "DescribeMeta
   { number: 1, name: "index", type: "int64", as: "safeInteger" },
 ] });
 export const EpochLookup: Table = () => ({ name: "EpochLookup", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "epoch", type: "int32" },
   { number: 4, name: "leaderEpoch", type: "int32", label: "optional" },
@@ -722,10 +722,10 @@ export const MemberSettings: Table = () => ({ name: "MemberSettings", fields: [
   { number: 9, name: "clientHost", type: "string", label: "optional" },
 ] });
 export const TopicPartitions: Table = () => ({ name: "TopicPartitions", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId" },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid" },
   { number: 2, name: "partitions", type: "int32", label: "repeated" },
 ] });
-export const PartitionSet: Table = () => ({ name: "PartitionSet", isList: true, fields: [
+export const PartitionSet: Table = () => ({ name: "PartitionSet", isListWrapper: true, fields: [
   { number: 1, name: "topics", type: TopicPartitions, label: "repeated" },
 ] });
 export const PartitionRestore: Table = () => ({ name: "PartitionRestore", fields: [
@@ -751,7 +751,7 @@ export const GroupHeartbeatRequest: Table = () => ({ name: "GroupHeartbeatReques
   { number: 1, name: "heartbeats", type: MemberHeartbeat, label: "repeated" },
 ] });
 export const AssignedTopic: Table = () => ({ name: "AssignedTopic", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId" },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid" },
   { number: 2, name: "partitions", type: "int32", label: "repeated" },
   { number: 3, name: "topicName", type: "string" },
   { number: 4, name: "firstAddedPartition", type: "int32" },
@@ -784,7 +784,7 @@ export const PartitionRepair: Table = () => ({ name: "PartitionRepair", fields: 
   { number: 7, name: "renewed", type: "string" },
 ] });
 export const OffsetCommit: Table = () => ({ name: "OffsetCommit", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", as: 0, isInId: true },
   { number: 3, name: "offset", type: "int64", as: "offset" },
   { number: 4, name: "leaderEpoch", type: "int32", label: "optional", as: 0 },
@@ -793,13 +793,13 @@ export const OffsetCommit: Table = () => ({ name: "OffsetCommit", fields: [
   { number: 21, name: "repairId", type: "string", label: "optional" },
 ] });
 export const RedriveTarget: Table = () => ({ name: "RedriveTarget", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "leaderEpoch", type: "int32" },
   { number: 4, name: "endOffset", type: "int64", as: "offset" },
 ] });
 export const KnownTopic: Table = () => ({ name: "KnownTopic", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId" },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid" },
   { number: 2, name: "topicName", type: "string" },
   { number: 3, name: "firstAddedPartition", type: "int32", as: 0 },
 ] });
@@ -827,7 +827,7 @@ export const FetchOffsetsRequest: Table = () => ({ name: "FetchOffsetsRequest", 
   { number: 2, name: "partitions", type: PartitionSet },
 ] });
 export const CommittedOffset: Table = () => ({ name: "CommittedOffset", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", as: 0, isInId: true },
   { number: 3, name: "offset", type: "int64", as: "offset" },
   { number: 4, name: "leaderEpoch", type: "int32", label: "optional", as: 0 },
@@ -989,7 +989,7 @@ export const SkipRecordResponse: Table = () => ({ name: "SkipRecordResponse", fi
 ] });
 export const WithholdTopicRequest: Table = () => ({ name: "WithholdTopicRequest", fields: [
   { number: 1, name: "groupId", type: "string" },
-  { number: 2, name: "topicId", type: "bytes", as: "topicId" },
+  { number: 2, name: "topicId", type: "bytes", as: "uuid" },
   { number: 3, name: "durationMs", type: "int32", label: "optional" },
 ] });
 export const WithholdTopicResponse: Table = () => ({ name: "WithholdTopicResponse", fields: [
@@ -1050,7 +1050,7 @@ export const DescribeTransactionRequest: Table = () => ({ name: "DescribeTransac
   { number: 1, name: "transactionalId", type: "string" },
 ] });
 export const TransactionPartition: Table = () => ({ name: "TransactionPartition", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "topicName", type: "string" },
 ] });
@@ -1067,7 +1067,7 @@ export const AbortTransactionResponse: Table = () => ({ name: "AbortTransactionR
   { number: 1, name: "aborted", type: "bool" },
 ] });
 export const PartitionId: Table = () => ({ name: "PartitionId", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId" },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid" },
   { number: 2, name: "partition", type: "int32" },
 ] });
 export const FollowedJob: Table = () => ({ name: "FollowedJob", fields: [
@@ -1115,7 +1115,7 @@ export const JobResult: Table = () => ({ name: "JobResult", fields: [
   { number: 2, name: "content", type: "bytes", property: "bytes" },
 ] });
 export const Acknowledgement: Table = () => ({ name: "Acknowledgement", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "firstOffset", type: "int64", as: "offset" },
   { number: 4, name: "lastOffset", type: "int64", as: "offset" },
@@ -1183,7 +1183,7 @@ export const AwaitRevocationResponse: Table = () => ({ name: "AwaitRevocationRes
 ] });
 export const PeekQueueRequest: Table = () => ({ name: "PeekQueueRequest", fields: [
   { number: 1, name: "groupId", type: "string" },
-  { number: 2, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 2, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 3, name: "partition", type: "int32", isInId: true },
   { number: 4, name: "fromOffset", type: "int64", as: "offset" },
   { number: 5, name: "limit", type: "uint32", as: 1 },
@@ -1203,7 +1203,7 @@ export const PeekQueueResponse: Table = () => ({ name: "PeekQueueResponse", fiel
 ] });
 export const ListJobsRequest: Table = () => ({ name: "ListJobsRequest", fields: [
   { number: 1, name: "groupId", type: "string" },
-  { number: 2, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 2, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 3, name: "partition", type: "int32", isInId: true },
   { number: 4, name: "fromOffset", type: "int64", as: "offset" },
   { number: 5, name: "limit", type: "uint32", as: 1 },
@@ -1232,7 +1232,7 @@ export const ListJobsResponse: Table = () => ({ name: "ListJobsResponse", fields
 ] });
 export const ChangeJobsRequest: Table = () => ({ name: "ChangeJobsRequest", fields: [
   { number: 1, name: "groupId", type: "string" },
-  { number: 2, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 2, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 3, name: "partition", type: "int32", isInId: true },
   { number: 4, name: "offsets", type: "int64", label: "repeated", as: "offset" },
   { number: 5, name: "action", type: "string" },
@@ -1245,7 +1245,7 @@ export const ChangeJobsResponse: Table = () => ({ name: "ChangeJobsResponse", fi
 ] });
 export const PurgeJobsRequest: Table = () => ({ name: "PurgeJobsRequest", fields: [
   { number: 1, name: "groupId", type: "string" },
-  { number: 2, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 2, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 3, name: "partition", type: "int32", isInId: true },
   { number: 4, name: "states", type: "string", label: "repeated" },
   { number: 5, name: "beforeOffset", type: "int64", label: "optional", as: "offset" },
@@ -1257,7 +1257,7 @@ export const PurgeJobsResponse: Table = () => ({ name: "PurgeJobsResponse", fiel
 ] });
 export const StartQueueRequest: Table = () => ({ name: "StartQueueRequest", fields: [
   { number: 1, name: "groupId", type: "string" },
-  { number: 2, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 2, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 3, name: "partition", type: "int32", isInId: true },
   { number: 4, name: "fromLatest", type: "bool" },
   { number: 5, name: "ifOwner", type: "string", label: "optional" },
@@ -1275,7 +1275,7 @@ export const PrepareJobTopicResponse: Table = () => ({ name: "PrepareJobTopicRes
 ] });
 export const ResetQueueRequest: Table = () => ({ name: "ResetQueueRequest", fields: [
   { number: 1, name: "groupId", type: "string" },
-  { number: 2, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 2, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 3, name: "partition", type: "int32", isInId: true },
   { number: 4, name: "offset", type: "int64", label: "optional", oneof: "position", as: "offset" },
   { number: 5, name: "latest", type: Latest, label: "optional", oneof: "position" },
@@ -1370,7 +1370,7 @@ export const QueuePartitionStatus: Table = () => ({ name: "QueuePartitionStatus"
   { number: 23, name: "reopened", type: "int64", label: "optional", as: "safeInteger" },
 ] });
 export const QueuePartition: Table = () => ({ name: "QueuePartition", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "topicName", type: "string" },
   { number: 4, name: "status", type: QueuePartitionStatus },
@@ -1384,8 +1384,8 @@ export const DescribeQueueResponse: Table = () => ({ name: "DescribeQueueRespons
   { number: 6, name: "keepsDeletedTopics", type: "bool" },
   { number: 7, name: "waits", type: ClientWait, label: "repeated", isOptional: true },
 ] });
-export const TopicIdSet: Table = () => ({ name: "TopicIdSet", isList: true, fields: [
-  { number: 1, name: "topicIds", type: "bytes", label: "repeated", as: "topicId" },
+export const TopicIdSet: Table = () => ({ name: "TopicIdSet", isListWrapper: true, fields: [
+  { number: 1, name: "topicIds", type: "bytes", label: "repeated", as: "uuid" },
 ] });
 export const DeleteQueueRequest: Table = () => ({ name: "DeleteQueueRequest", fields: [
   { number: 1, name: "groupId", type: "string" },
@@ -1395,7 +1395,7 @@ export const DeleteQueueRequest: Table = () => ({ name: "DeleteQueueRequest", fi
 export const DeleteQueueResponse: Table = () => ({ name: "DeleteQueueResponse", fields: [
 ] });
 export const JobPosition: Table = () => ({ name: "JobPosition", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "offset", type: "int64", as: "offset" },
   { number: 4, name: "topicName", type: "string" },
@@ -1465,7 +1465,7 @@ export const JobClaim: Table = () => ({ name: "JobClaim", fields: [
 ] });
 export const ClaimJobsRequest: Table = () => ({ name: "ClaimJobsRequest", fields: [
   { number: 1, name: "groupId", type: "string" },
-  { number: 2, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 2, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 3, name: "partition", type: "int32", isInId: true },
   { number: 4, name: "stateEpoch", type: "int64", as: "safeInteger" },
   { number: 5, name: "claims", type: JobClaim, label: "repeated" },
@@ -1475,7 +1475,7 @@ export const ClaimJobsResponse: Table = () => ({ name: "ClaimJobsResponse", fiel
   { number: 1, name: "duplicates", type: "int64", label: "repeated", as: "offset" },
 ] });
 export const InspectedPartition: Table = () => ({ name: "InspectedPartition", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "offset", type: "int64", label: "optional", as: "offset" },
   { number: 4, name: "timestamp", type: "int64", label: "optional", as: "safeInteger" },
@@ -2010,7 +2010,7 @@ export const ChangeRegistrySettingsRequest: Table = () => ({ name: "ChangeRegist
   { number: 4, name: "force", type: "bool" },
 ] });
 export const LostPartition: Table = () => ({ name: "LostPartition", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId" },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid" },
   { number: 2, name: "partition", type: "int32" },
 ] });
 export const FeatureLevelRange: Table = () => ({ name: "FeatureLevelRange", fields: [
@@ -2118,18 +2118,18 @@ export const CopiedChange: Table = () => ({ name: "CopiedChange", fields: [
   { number: 2, name: "isRemoval", type: "bool" },
 ] });
 export const MirroredTopicSpec: Table = () => ({ name: "MirroredTopicSpec", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId" },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid" },
   { number: 2, name: "name", type: "string" },
   { number: 3, name: "config", type: mapEntry, label: "map" },
   { number: 4, name: "leaderEpochs", type: "int32", label: "repeated", as: 0 },
   { number: 5, name: "growths", type: Growth, label: "repeated", isOptional: true },
 ] });
 export const MirrorPause: Table = () => ({ name: "MirrorPause", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId" },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid" },
   { number: 2, name: "cause", type: "string" },
 ] });
 export const LogBoundsPartition: Table = () => ({ name: "LogBoundsPartition", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId" },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid" },
   { number: 2, name: "partition", type: "int32" },
 ] });
 export const MirrorAction: Table = () => ({ name: "MirrorAction", fields: [
@@ -2138,7 +2138,7 @@ export const MirrorAction: Table = () => ({ name: "MirrorAction", fields: [
   { number: 3, name: "newName", type: "string" },
 ] });
 export const TornRange: Table = () => ({ name: "TornRange", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "leaderEpoch", type: "int32" },
   { number: 4, name: "startOffset", type: "int64", as: "offset" },
@@ -2157,7 +2157,7 @@ export const AlterMirrorRequest: Table = () => ({ name: "AlterMirrorRequest", fi
   { number: 10, name: "movedGroups", type: "string", label: "repeated" },
   { number: 11, name: "promotion", type: "string" },
   { number: 12, name: "validateOnly", type: "bool" },
-  { number: 13, name: "topicIds", type: "bytes", label: "repeated", property: "deletions", as: "topicId" },
+  { number: 13, name: "topicIds", type: "bytes", label: "repeated", property: "deletions", as: "uuid" },
   { number: 14, name: "action", type: MirrorAction, label: "optional" },
   { number: 15, name: "tornRanges", type: TornRange, label: "repeated" },
   { number: 16, name: "notes", type: "string", label: "repeated" },
@@ -2184,7 +2184,7 @@ export const RecordMemoryResponse: Table = () => ({ name: "RecordMemoryResponse"
 ] });
 export const ConfirmRemovalRequest: Table = () => ({ name: "ConfirmRemovalRequest", fields: [
   { number: 1, name: "brokerId", type: "int32" },
-  { number: 2, name: "topicIds", type: "bytes", label: "repeated", as: "topicId" },
+  { number: 2, name: "topicIds", type: "bytes", label: "repeated", as: "uuid" },
 ] });
 export const ConfirmRemovalResponse: Table = () => ({ name: "ConfirmRemovalResponse", fields: [
 ] });
@@ -2199,7 +2199,7 @@ export const InSyncReplica: Table = () => ({ name: "InSyncReplica", fields: [
   { number: 2, name: "incarnation", type: "bytes", as: "uuid" },
 ] });
 export const InSyncChange: Table = () => ({ name: "InSyncChange", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "leaderEpoch", type: "int32" },
   { number: 4, name: "partitionEpoch", type: "int32" },
@@ -2218,7 +2218,7 @@ export const AlterInSyncResponse: Table = () => ({ name: "AlterInSyncResponse", 
   { number: 1, name: "results", type: InSyncResult, label: "repeated" },
 ] });
 export const DamagedReplica: Table = () => ({ name: "DamagedReplica", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "leaderEpoch", type: "int32" },
 ] });
@@ -2272,7 +2272,7 @@ export const LogBoundsRequest: Table = () => ({ name: "LogBoundsRequest", fields
   { number: 1, name: "partitions", type: LogBoundsPartition, label: "repeated" },
 ] });
 export const LogBoundsResult: Table = () => ({ name: "LogBoundsResult", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "logStart", type: "int64", as: "offset" },
   { number: 4, name: "highWatermark", type: "int64", as: "offset" },
@@ -2288,7 +2288,7 @@ export const CommittedBoundsResponse: Table = () => ({ name: "CommittedBoundsRes
   { number: 1, name: "results", type: LogBoundsResult, label: "repeated" },
 ] });
 export const LogPositionQuery: Table = () => ({ name: "LogPositionQuery", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "epoch", type: "int32" },
 ] });
@@ -2296,7 +2296,7 @@ export const LogPositionsRequest: Table = () => ({ name: "LogPositionsRequest", 
   { number: 1, name: "queries", type: LogPositionQuery, label: "repeated" },
 ] });
 export const LogPosition: Table = () => ({ name: "LogPosition", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "incarnation", type: "bytes", as: "uuid" },
   { number: 4, name: "logStart", type: "int64", as: "offset" },
@@ -2316,7 +2316,7 @@ export const LogSizesResponse: Table = () => ({ name: "LogSizesResponse", fields
   { number: 2, name: "sizes", type: "int64", label: "repeated", as: "safeInteger" },
 ] });
 export const ProducerStateRequest: Table = () => ({ name: "ProducerStateRequest", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "leaderEpoch", type: "int32" },
   { number: 4, name: "offset", type: "int64", as: "offset" },
@@ -2326,7 +2326,7 @@ export const ProducerStateResponse: Table = () => ({ name: "ProducerStateRespons
   { number: 2, name: "snapshot", type: "bytes", label: "optional" },
 ] });
 export const CheckRemoteSegmentRequest: Table = () => ({ name: "CheckRemoteSegmentRequest", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "baseOffset", type: "int64", as: "offset" },
   { number: 4, name: "uploadId", type: "string" },
@@ -2334,7 +2334,7 @@ export const CheckRemoteSegmentRequest: Table = () => ({ name: "CheckRemoteSegme
 export const CheckRemoteSegmentResponse: Table = () => ({ name: "CheckRemoteSegmentResponse", fields: [
 ] });
 export const ReadIntactBatchesRequest: Table = () => ({ name: "ReadIntactBatchesRequest", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "fromOffset", type: "int64", as: "offset" },
   { number: 4, name: "belowOffset", type: "int64", as: "offset" },
@@ -2346,7 +2346,7 @@ export const ReadIntactBatchesResponse: Table = () => ({ name: "ReadIntactBatche
   { number: 3, name: "targetOffset", type: "int64", as: "offset" },
 ] });
 export const VerifyLogRequest: Table = () => ({ name: "VerifyLogRequest", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "fromOffset", type: "int64", as: "offset" },
 ] });
@@ -2377,7 +2377,7 @@ export const OwnedMemory: Table = () => ({ name: "OwnedMemory", fields: [
   { number: 3, name: "bufferBytes", type: "int64", as: "safeInteger" },
 ] });
 export const LedMemory: Table = () => ({ name: "LedMemory", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "owner", type: "string" },
   { number: 4, name: "heapBytes", type: "int64", as: "safeInteger" },
@@ -2451,7 +2451,7 @@ export const BrokerSampleResponse: Table = () => ({ name: "BrokerSampleResponse"
   { number: 10, name: "queueDepths", type: Backlog, label: "repeated" },
 ] });
 export const CopyLimit: Table = () => ({ name: "CopyLimit", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "endOffset", type: "int64", as: "offset" },
   { number: 4, name: "startOffset", type: "int64", label: "optional", as: "offset" },
@@ -2462,7 +2462,7 @@ export const PollMirrorRequest: Table = () => ({ name: "PollMirrorRequest", fiel
   { number: 3, name: "limits", type: CopyLimit, label: "repeated" },
 ] });
 export const CopyReport: Table = () => ({ name: "CopyReport", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "endOffset", type: "int64", as: "offset" },
   { number: 4, name: "stableOffset", type: "int64", as: "offset" },
@@ -2506,7 +2506,7 @@ export const AbortedWriter: Table = () => ({ name: "AbortedWriter", fields: [
   { number: 2, name: "producerEpoch", type: "int32" },
 ] });
 export const RewindGroupsRequest: Table = () => ({ name: "RewindGroupsRequest", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "leaderEpoch", type: "int32" },
   { number: 4, name: "endOffset", type: "int64", as: "offset" },
@@ -2537,7 +2537,7 @@ export const VerifyTransactionsResponse: Table = () => ({ name: "VerifyTransacti
   { number: 1, name: "results", type: VerifiedTransaction, label: "repeated" },
 ] });
 export const OpenTransaction: Table = () => ({ name: "OpenTransaction", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "producer", type: ProducerIdentity },
   { number: 4, name: "awaitsCommit", type: "bool", label: "optional" },
@@ -2559,7 +2559,7 @@ export const QueueStateCursor: Table = () => ({ name: "QueueStateCursor", fields
 ] });
 export const LoadQueueStateRequest: Table = () => ({ name: "LoadQueueStateRequest", fields: [
   { number: 1, name: "groupId", type: "string" },
-  { number: 2, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 2, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 3, name: "partition", type: "int32", isInId: true },
   { number: 4, name: "leaderEpoch", type: "int32" },
   { number: 5, name: "create", type: "bool" },
@@ -2595,7 +2595,7 @@ export const JobChange: Table = () => ({ name: "JobChange", fields: [
 ] });
 export const QueueStateWrite: Table = () => ({ name: "QueueStateWrite", fields: [
   { number: 1, name: "groupId", type: "string" },
-  { number: 2, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 2, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 3, name: "partition", type: "int32", isInId: true },
   { number: 4, name: "stateEpoch", type: "int64", as: "safeInteger" },
   { number: 5, name: "blocks", type: QueueStateBlock, label: "repeated" },
@@ -2641,7 +2641,7 @@ export const ListShardQueuesResponse: Table = () => ({ name: "ListShardQueuesRes
 ] });
 export const QueueReadersRequest: Table = () => ({ name: "QueueReadersRequest", fields: [
   { number: 1, name: "shard", type: "int32", as: 0 },
-  { number: 2, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 2, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 3, name: "partition", type: "int32", isInId: true },
   { number: 4, name: "includesStrict", type: "bool", label: "optional" },
 ] });
@@ -2655,7 +2655,7 @@ export const QueueReadersResponse: Table = () => ({ name: "QueueReadersResponse"
 ] });
 export const LetterOwnersRequest: Table = () => ({ name: "LetterOwnersRequest", fields: [
   { number: 1, name: "shard", type: "int32", as: 0 },
-  { number: 2, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 2, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 3, name: "partition", type: "int32", isInId: true },
   { number: 4, name: "ofGroups", type: "bool" },
 ] });
@@ -2663,14 +2663,14 @@ export const LetterOwnersResponse: Table = () => ({ name: "LetterOwnersResponse"
   { number: 1, name: "owners", type: QueueReader, label: "repeated" },
 ] });
 export const TransactionMarker: Table = () => ({ name: "TransactionMarker", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "leaderEpoch", type: "int32" },
   { number: 4, name: "producer", type: ProducerIdentity },
   { number: 5, name: "outcome", type: "string" },
   { number: 6, name: "coordinatorEpoch", type: "int32" },
   { number: 7, name: "transactionNumber", type: "int64", as: "safeInteger" },
-  { number: 8, name: "topicIds", type: "bytes", label: "repeated", as: "topicId" },
+  { number: 8, name: "topicIds", type: "bytes", label: "repeated", as: "uuid" },
 ] });
 export const WriteMarkersRequest: Table = () => ({ name: "WriteMarkersRequest", fields: [
   { number: 1, name: "markers", type: TransactionMarker, label: "repeated" },
@@ -2689,7 +2689,7 @@ export const QueueStatusResponse: Table = () => ({ name: "QueueStatusResponse", 
   { number: 1, name: "results", type: QueuePartitionStatus, label: "repeated" },
 ] });
 export const StoreDeadLettersRequest: Table = () => ({ name: "StoreDeadLettersRequest", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "batch", type: "bytes" },
   { number: 4, name: "searchFrom", type: "int64", as: "safeInteger" },
@@ -2700,7 +2700,7 @@ export const StoreDeadLettersResponse: Table = () => ({ name: "StoreDeadLettersR
 ] });
 export const ReleaseReservationRequest: Table = () => ({ name: "ReleaseReservationRequest", fields: [
   { number: 1, name: "groupId", type: "string" },
-  { number: 2, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 2, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 3, name: "partition", type: "int32", isInId: true },
   { number: 4, name: "leaderEpoch", type: "int32" },
   { number: 5, name: "fromOffset", type: "int64", as: "offset" },
@@ -2709,7 +2709,7 @@ export const ReleaseReservationResponse: Table = () => ({ name: "ReleaseReservat
 ] });
 export const HeldKeysRequest: Table = () => ({ name: "HeldKeysRequest", fields: [
   { number: 1, name: "groupId", type: "string" },
-  { number: 2, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 2, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 3, name: "partition", type: "int32", isInId: true },
   { number: 4, name: "endOffset", type: "int64", as: "offset" },
   { number: 5, name: "keyHashes", type: "sint32", label: "repeated" },
@@ -2720,7 +2720,7 @@ export const HeldKeysResponse: Table = () => ({ name: "HeldKeysResponse", fields
   { number: 3, name: "freeMs", type: "uint32", label: "repeated" },
 ] });
 export const AppendTicksRequest: Table = () => ({ name: "AppendTicksRequest", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "batch", type: "bytes" },
   { number: 4, name: "isRetry", type: "bool" },
@@ -2731,7 +2731,7 @@ export const AppendTicksResponse: Table = () => ({ name: "AppendTicksResponse", 
   { number: 2, name: "offset", type: "int64", as: "offset" },
 ] });
 export const FindTicksRequest: Table = () => ({ name: "FindTicksRequest", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "sinceMs", type: "int64", as: "safeInteger" },
   { number: 4, name: "fromOffset", type: "int64", as: "offset" },
@@ -2746,7 +2746,7 @@ export const FindTicksResponse: Table = () => ({ name: "FindTicksResponse", fiel
   { number: 3, name: "more", type: "bool" },
 ] });
 export const ReadCatalogRequest: Table = () => ({ name: "ReadCatalogRequest", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "table", type: "string" },
   { number: 4, name: "prefix", type: "string" },
@@ -2794,7 +2794,7 @@ export const CatalogAttempt: Table = () => ({ name: "CatalogAttempt", fields: [
   { number: 5, name: "firstSequence", type: "int64", as: "safeInteger" },
 ] });
 export const WriteCatalogRequest: Table = () => ({ name: "WriteCatalogRequest", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "table", type: CatalogTable },
   { number: 4, name: "changes", type: CatalogChange, label: "repeated" },
@@ -2806,7 +2806,7 @@ export const WriteCatalogResponse: Table = () => ({ name: "WriteCatalogResponse"
   { number: 3, name: "current", type: CatalogEntry },
 ] });
 export const PollCatalogRequest: Table = () => ({ name: "PollCatalogRequest", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "table", type: "string" },
   { number: 4, name: "prefix", type: "string" },
@@ -2876,12 +2876,12 @@ export const BrokerRecord: Table = () => ({ name: "BrokerRecord", fields: [
   { number: 14, name: "demotion", type: Demotion },
 ] });
 export const TopicRecord: Table = () => ({ name: "TopicRecord", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId" },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid" },
   { number: 2, name: "name", type: "string" },
   { number: 3, name: "relaxedUntilEpoch", type: "int64", as: "safeInteger" },
 ] });
 export const PartitionRecord: Table = () => ({ name: "PartitionRecord", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "replicas", type: "int32", label: "repeated" },
   { number: 4, name: "inSyncReplicas", type: "int32", label: "repeated" },
@@ -2895,10 +2895,10 @@ export const PartitionRecord: Table = () => ({ name: "PartitionRecord", fields: 
   { number: 12, name: "throttleBytesPerSecond", type: "int64", as: "safeInteger" },
 ] });
 export const RemoveTopicRecord: Table = () => ({ name: "RemoveTopicRecord", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId" },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid" },
 ] });
 export const TopicConfigRecord: Table = () => ({ name: "TopicConfigRecord", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId" },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid" },
   { number: 2, name: "key", type: "string" },
   { number: 3, name: "value", type: "string", label: "optional" },
 ] });
@@ -2906,7 +2906,7 @@ export const ProducerIdsRecord: Table = () => ({ name: "ProducerIdsRecord", fiel
   { number: 1, name: "nextProducerId", type: "int64", as: "safeInteger" },
 ] });
 export const RemovedTopicRecord: Table = () => ({ name: "RemovedTopicRecord", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId" },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid" },
   { number: 2, name: "holders", type: "int32", label: "repeated" },
 ] });
 export const RemoveBrokerRecord: Table = () => ({ name: "RemoveBrokerRecord", fields: [
@@ -2971,7 +2971,7 @@ export const SettingRecord: Table = () => ({ name: "SettingRecord", fields: [
   { number: 4, name: "value", type: "string", label: "optional" },
 ] });
 export const RunningMove: Table = () => ({ name: "RunningMove", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
   { number: 3, name: "replicas", type: "int32", label: "repeated" },
   { number: 4, name: "added", type: "int32", label: "repeated" },
@@ -3003,7 +3003,7 @@ export const StoredGrowth: Table = () => ({ name: "StoredGrowth", fields: [
   { number: 1, name: "points", type: "int64", label: "repeated", as: "safeInteger" },
 ] });
 export const GrowthRecord: Table = () => ({ name: "GrowthRecord", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "topicId" },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid" },
   { number: 2, name: "growths", type: StoredGrowth, label: "repeated" },
   { number: 3, name: "growingTo", type: "int32" },
 ] });

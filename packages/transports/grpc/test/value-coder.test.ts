@@ -21,7 +21,7 @@ function codecsOf(table: Table) {
 }
 
 const position = [
-  { name: "topicId", type: "bytes", as: "topicId", isInId: true },
+  { name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { name: "partition", type: "int32", isInId: true },
   { name: "beforeOffset", type: "int64", as: "offset", property: "before" },
 ];
@@ -73,8 +73,8 @@ test("a message with an error is an outcome, and a failed one needs no other fie
   });
 });
 
-test("too long a list is rejected before any of its elements is read, at any depth", () => {
-  const list = tableOf([{ name: "someEntries", type: tableOf(position), label: "repeated" }], { isList: true });
+test("too long a list of messages is rejected before any of its elements is read, at any depth", () => {
+  const list = tableOf([{ name: "someEntries", type: tableOf(position), label: "repeated" }], { isListWrapper: true });
   const { toValue } = codecsOf(tableOf([{ name: "list", type: list }]));
   expect(() => toValue({ list: { someEntries: [{}, {}, {}] } }, { someEntries: 2 })).toThrow(
     "some_entries has 3 elements, the limit is 2",

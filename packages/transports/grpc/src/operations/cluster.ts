@@ -2,8 +2,7 @@
 
 import type { ControllerApi, NodeApi, SecurityApi } from "@varve/api";
 import { baseFeatureLevels } from "@varve/model";
-import type { contract } from "@varve/proto";
-import { clusterMethods } from "@varve/proto";
+import { clusterMethods, type contract } from "@varve/proto";
 import { fromFinding, toFinding } from "../admin/findings.ts";
 import { entriesMax } from "../limits.ts";
 import { type AdminApi, adminOperations } from "./admin.ts";

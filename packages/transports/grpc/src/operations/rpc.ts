@@ -7,7 +7,7 @@ import { type Bounds, valueCoderOf } from "./value-coder.ts";
 export interface ValueCodec<Input, Value, List extends string> {
   encode(value: Input): Uint8Array;
   /**
-   * Decodes and validates a message.
+   * Decodes and validates a message. `bytes` fields are views into it, even empty ones.
    * @throws {ClusterError} INVALID_REQUEST for a malformed message or an invalid value.
    */
   decode(bytes: Uint8Array, bounds: Bounds<List>): Value;

@@ -20,6 +20,7 @@ import {
   bounded,
   fromFailure,
   invalidRequest,
+  required,
   toFailure,
   toOffset,
   toSafeInteger,
@@ -44,20 +45,20 @@ interface Property {
   write(writer: Writer, from: Fields): void;
 }
 
-export const valueCoderOf: (table: Table) => Coder<Bounds> = compileOnce(({ fields, isList }) => {
+export const valueCoderOf: (table: Table) => Coder<Bounds> = compileOnce(({ fields, isListWrapper }) => {
   const layout = new Layout(fields);
   const properties = layout.fields.map((wire) => propertyOf(fields[wire.index]!, wire));
   const error = properties[fields.findIndex(({ name }) => name === "error")];
   const others = properties.filter((property) => property !== error);
-  const read = (reader: Reader, slots: readonly unknown[], bounds: Bounds, some = others): Fields => {
+  const read = (reader: Reader, slots: readonly unknown[], bounds: Bounds, selected = others): Fields => {
     const value: Fields = {};
-    for (const property of some) property.read(reader, slots, bounds, value);
+    for (const property of selected) property.read(reader, slots, bounds, value);
     return value;
   };
   const write = (writer: Writer, value: Fields): void => {
     for (const property of others) property.write(writer, value);
   };
-  if (isList) {
+  if (isListWrapper) {
     const { name } = fields[0]!;
     return {
       read: (reader, bounds) => read(reader, layout.scan(reader), bounds)[name],
@@ -81,20 +82,19 @@ export const valueCoderOf: (table: Table) => Coder<Bounds> = compileOnce(({ fiel
 
 function propertyOf(field: Field, wire: FieldLayout): Property {
   const { name, property = name, label, oneof, isOptional, zeroIsUndefined, isInId } = field;
-  const { index, isList } = wire;
   const { read, write } = fieldConversion(field, wire);
-  const initial = label === undefined ? wire.scalar.initial : undefined;
-  /** Whether a zero or an empty string counts as unset. */
-  const mustBeTruthy = zeroIsUndefined || (isOptional && initial !== undefined);
+  const initial = wire.isList ? [] : label === undefined ? wire.scalar.initial : undefined;
+  const isPresent = (slot: unknown): boolean => {
+    if (slot === undefined || !(isOptional || zeroIsUndefined)) return slot !== undefined;
+    // Without presence on the wire, an empty list or a default value stands for an unset field.
+    return wire.isList ? (slot as unknown[]).length > 0 : slot !== initial;
+  };
   return {
     read(reader, slots, bounds, into) {
-      const slot = slots[index] ?? (isList ? [] : initial);
-      const isSet = isList
-        ? !isOptional || (slot as unknown[]).length > 0
-        : mustBeTruthy
-          ? Boolean(slot)
-          : slot !== undefined;
-      if (oneof !== undefined) into[oneof] = isSet ? name : into[oneof];
+      const slot = slots[wire.index] ?? initial;
+      const isSet = isPresent(slot);
+      // A oneof's property exists even if no member is set.
+      if (oneof !== undefined && (isSet || !(oneof in into))) into[oneof] = isSet ? name : undefined;
       if (!isSet && isOptional) return;
       if (isInId) into.id ??= {};
       (isInId ? (into.id as Fields) : into)[property] = isSet ? read(reader, slot, bounds) : undefined;
@@ -127,7 +127,8 @@ function fieldConversion(field: Field, wire: FieldLayout): Conversion {
       const entries = slots.map((slot) => read(reader, slot, bounds) as Fields);
       return new Map(entries.map(({ key, value }) => [key, value]));
     },
-    write: (writer, [key, value]: [string, string]) => write(writer, { key, value }),
+    write: (writer, [key, value]: [string, string]) =>
+      write(writer, { key, value: required(value, `the value of ${key}`) }),
   };
 }
 
