@@ -13,11 +13,6 @@ export function runningPlan({ balancePlan }: MetadataImage): BalancePlan | undef
   return balancePlan?.state === "running" ? balancePlan : undefined;
 }
 
-/** The brokers on which no new partition should be placed. */
-export function leavingBrokers(image: MetadataImage): readonly NodeId[] {
-  return runningPlan(image)?.leaving ?? [];
-}
-
 /**
  * Builds the balancing plan for a request. It inherits the running plan's moves, and its progress if the goal is
  * the same.

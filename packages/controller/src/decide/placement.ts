@@ -4,10 +4,14 @@
 import type { BrokerImage, MetadataImage } from "@varve/metadata";
 import type { NodeId } from "@varve/model";
 import { countNodes, invariant, nodeOfBroker } from "@varve/model";
-import { leavingBrokers } from "../balancing/goal.ts";
 
 /** A broker and its failure domains. */
 export type BrokerLocation = Pick<BrokerImage, "id" | "rack" | "host">;
+
+/** The brokers that a running balancing plan empties, and on which no new partition should be placed. */
+function leavingBrokers({ balancePlan }: MetadataImage): readonly NodeId[] {
+  return balancePlan?.state === "running" ? balancePlan.leaving : [];
+}
 
 /** The number of nodes with an unfenced broker. */
 export function upCount({ brokers }: MetadataImage): number {
