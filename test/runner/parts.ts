@@ -135,6 +135,7 @@ export const parts: readonly Part[] = [
       "deploy/envoy.yaml",
       "deploy/haproxy.cfg",
       "packages/transports/grpc/src/node/",
+      "packages/transports/grpc/src/server/admission.ts",
       "packages/transports/grpc/src/sessions/",
     ],
     tools: ["proxies"],

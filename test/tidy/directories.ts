@@ -11,10 +11,8 @@ import { partOf, sources, type Tree } from "./tree.ts";
 export const knownCycles: Readonly<Record<string, number>> = {
   "packages/base/schemas/src": 3,
   "packages/cluster/coordinators/src/queues": 2,
-  "packages/controller/src": 5,
   "packages/gateways/amqp/src/v10": 2,
   "packages/gateways/console/src/page": 16,
-  "packages/gateways/core/src": 14,
   "packages/gateways/exchanges/src": 7,
   "packages/gateways/exchanges/src/topology": 4,
   "packages/gateways/http/src": 3,
@@ -22,7 +20,6 @@ export const knownCycles: Readonly<Record<string, number>> = {
   "packages/gateways/pubsub/src": 5,
   "packages/gateways/pulsar/src": 4,
   "packages/gateways/sqs/src": 7,
-  "packages/transports/grpc/src": 9,
   "packages/transports/kafka/src": 2,
   "packages/transports/kafka/src/handlers": 5,
   "packages/transports/security/src": 3,

@@ -25,6 +25,6 @@ export const boundedCaches: Readonly<Record<string, string>> = {
   "entries of #drains in gateways/sqs/src/sns/group-sequencer.ts": "cleared at `snsTopicsMax`",
   "entries of topicIds in transports/grpc/src/client/caller.ts": topicIdCache,
   "entries of topicIds in transports/grpc/src/peers/stream-kinds.ts": topicIdCache,
-  "collections of #waiting in transports/grpc/src/server/throttle.ts": perUser,
+  "collections of #waiting in transports/grpc/src/server-streams/throttle.ts": perUser,
   "entries of #usage in transports/security/src/quotas.ts": perUser,
 };

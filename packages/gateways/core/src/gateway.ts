@@ -5,7 +5,6 @@ import { ClusterError, connect, type TopicId } from "@varve/client";
 import { type NodeId, type ProtocolName, topicNameProblem } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import type { Principal } from "@varve/security";
-import { Routes } from "./bus/routes.ts";
 import { SubjectBus } from "./bus/subject-bus.ts";
 import { type ClientLease, ClientPool } from "./client-pool.ts";
 import { FairPool } from "./fairness/fair-pool.ts";
@@ -27,6 +26,7 @@ import { Queues } from "./queues/queues.ts";
 import { QueueGroups } from "./queues/storage/queue-groups.ts";
 import { QueueTopics } from "./queues/storage/queue-topics.ts";
 import { Decoders } from "./reading/decoders.ts";
+import { Routes } from "./subjects/routes.ts";
 import { streamCacheBytesMax } from "./subscriptions/limits.ts";
 import { Subscriptions } from "./subscriptions/subscriptions.ts";
 

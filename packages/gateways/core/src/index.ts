@@ -1,22 +1,15 @@
 // Serves callers that send single messages to any node, in any protocol. Design: docs/decisions/0025-gateway.md.
 
 export { excerpt, membersOf, RecordRules, toField, toHeaders, toKey } from "@varve/record";
-export { type ActingClient, actingClient } from "./acting-client.ts";
-export { BranchingNode } from "./bus/branching-node.ts";
 export type { BusReader, BusSubscription } from "./bus/bus-reader.ts";
 export type * from "./bus/contract.ts";
-export { filterSyntaxes } from "./bus/filter-syntax.ts";
-export { compileGlob, type Glob, globRunLengthMax } from "./bus/glob.ts";
-export { type Inbox, openInbox } from "./bus/inbox.ts";
 export { loneFrameMatchBytes, RecordMessage } from "./bus/message.ts";
-export { Routes } from "./bus/routes.ts";
 export type { SubjectBus } from "./bus/subject-bus.ts";
-export * from "./bus/subject-filter.ts";
-export { SubjectTrie } from "./bus/subject-trie.ts";
 export { type BatchOutcome, BatchWriter } from "./catalog/batch-writer.ts";
 export { type TableCopy, TableFollower } from "./catalog/table-follower.ts";
 export type { ClientLease } from "./client-pool.ts";
 export type { ClusterView, LocalReplica } from "./cluster-view.ts";
+export { type Inbox, openInbox } from "./commands/inbox.ts";
 export * from "./commands/index.ts";
 export { anonymousHolder, FairPool, holderOf, PoolError } from "./fairness/fair-pool.ts";
 export { FairQueue } from "./fairness/fair-queue.ts";
@@ -57,7 +50,6 @@ export { isAdoptable, type QueueTopics } from "./queues/storage/queue-topics.ts"
 export { otherRegistriesOn } from "./queues/storage/topic-claims.ts";
 export { Suspects } from "./queues/suspects.ts";
 export { takeOne } from "./queues/take-one.ts";
-export { acknowledgeJobs, takeJobs } from "./queues/takes.ts";
 export { compileBoundedFilter, expandedSize } from "./reading/bounded-filter.ts";
 export { type Cursor, decodeCursor, encodeCursor } from "./reading/cursor.ts";
 export { type Page, type PageQuery, readPage } from "./reading/page.ts";
@@ -69,12 +61,20 @@ export { type JsonInputOptions, parseJsonRecords } from "./records/json-input.ts
 export { fieldJson, type RecordJsonOptions, recordJson } from "./records/json-output.ts";
 export { checkJson } from "./records/json-scanner.ts";
 export { hasTooManyJsonValues } from "./records/json-values.ts";
-export { produceRecords, submitRecords } from "./records/produce.ts";
 export { RecordError } from "./records/record-error.ts";
 export { consumedBytes, producedBytes } from "./records/record-size.ts";
 export { encodeRecords } from "./records/schema-encoding.ts";
-export type { Delivery } from "./records/send.ts";
 export { parseTraceContext } from "./records/trace-context.ts";
+export { type ActingClient, actingClient } from "./requests/acting-client.ts";
+export { produceRecords, submitRecords } from "./requests/produce.ts";
+export type { Delivery } from "./requests/send.ts";
+export { acknowledgeJobs, takeJobs } from "./requests/takes.ts";
 export { formatTime } from "./rfc3339.ts";
+export { BranchingNode } from "./subjects/branching-node.ts";
+export { filterSyntaxes } from "./subjects/filter-syntax.ts";
+export { compileGlob, type Glob, globRunLengthMax } from "./subjects/glob.ts";
+export { Routes } from "./subjects/routes.ts";
+export * from "./subjects/subject-filter.ts";
+export { SubjectTrie } from "./subjects/subject-trie.ts";
 export * from "./subscriptions/index.ts";
 export * from "./topic-names.ts";

@@ -1,6 +1,7 @@
 // Maps the names that clients of other systems choose to topics, and authorizes giving a name its topic.
 // Design: docs/decisions/0022-security.md.
 
+import type { TopicId } from "@varve/client";
 import {
   type AclOperation,
   clusterResource,
@@ -12,7 +13,14 @@ import {
   topicNameProblem,
 } from "@varve/model";
 import type { BusCaller } from "./bus/contract.ts";
-import type { NamingProtocol } from "./named-queues/contract.ts";
+
+export type NamingProtocol = "sqs" | "pubsub" | "pulsar";
+
+/** A topic's name and id. The id tells the topic from a deleted or later topic of the same name. */
+export interface TopicRef {
+  readonly topic: string;
+  readonly topicId: TopicId;
+}
 
 /** The name that a protocol's client uses for a queue or topic, from which a Varve topic name is derived. */
 export interface ClientName {

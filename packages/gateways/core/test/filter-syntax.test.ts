@@ -2,8 +2,8 @@
 
 import { protocols } from "@varve/model";
 import { expect, test } from "vitest";
-import { filterSyntaxes } from "../src/bus/filter-syntax.ts";
-import { matchesFilter } from "../src/bus/subject-filter.ts";
+import { filterSyntaxes } from "../src/subjects/filter-syntax.ts";
+import { matchesFilter } from "../src/subjects/subject-filter.ts";
 
 test.each([
   ["mqtt", "a/+/#", "a/b", "b/b"],

@@ -3,7 +3,8 @@
 import { subjectOfText, textOfSubject, translateSubject } from "@varve/model";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { Routes } from "../src/bus/routes.ts";
+import { protocolOfTopic } from "../src/records/header-access.ts";
+import { Routes } from "../src/subjects/routes.ts";
 import {
   filterCovers,
   filtersOverlap,
@@ -12,9 +13,8 @@ import {
   parseFilter,
   prefixFilter,
   type SubjectFilter,
-} from "../src/bus/subject-filter.ts";
-import { SubjectTrie } from "../src/bus/subject-trie.ts";
-import { protocolOfTopic } from "../src/records/header-access.ts";
+} from "../src/subjects/subject-filter.ts";
+import { SubjectTrie } from "../src/subjects/subject-trie.ts";
 
 const level = fc.constantFrom("", "a", "ab", "b");
 const subject = fc.array(level, { minLength: 1, maxLength: 4 }).map((levels) => levels.join("/"));

@@ -1,7 +1,7 @@
 // A caller's requests wait for its own earlier ones, and for no other.
 
 import { expect, test } from "vitest";
-import { WriteWindows } from "../src/records/write-windows.ts";
+import { WriteWindows } from "../src/requests/write-windows.ts";
 
 test("a full window delays only its caller's requests for that topic, which keep their order", async () => {
   const windows = new WriteWindows();

@@ -3,7 +3,7 @@
 import type { MessageNetwork } from "@varve/runtime";
 
 export { type GrpcCaller, type GrpcCallerOptions, grpcCaller } from "./client/caller.ts";
-export type { DataCallEvents } from "./client/data-call.ts";
+export type { DataCallEvents } from "./client-streams/data-call.ts";
 export { watchedNetwork } from "./dead-connections/watched-network.ts";
 export type { FetchCall, FetchDone } from "./fetch/fetch-call.ts";
 export * from "./limits.ts";
@@ -21,14 +21,14 @@ export {
   serveGrpc,
   serveGrpcProtocol,
 } from "./server/listener.ts";
-export { UnaryCall, type UnaryHandler } from "./server/serve-unary.ts";
+export { UnaryCall, type UnaryHandler } from "./server-streams/serve-unary.ts";
 export {
   drainingStatus,
   type GrpcServices,
   type GrpcSession,
   type ServedContext,
   type ServedStream,
-} from "./server/served-stream.ts";
+} from "./server-streams/served-stream.ts";
 export { secureNetwork } from "./sessions/secure-network.ts";
 export { ConnectionQuotaError, isAccessError, TlsError } from "./wire/access-errors.ts";
 export { errorStatus, failedStatus, okStatus, toClusterError } from "./wire/status.ts";
@@ -49,4 +49,4 @@ export async function loadHttp2Network(): Promise<MessageNetwork> {
   const { http2Network } = await import("./node/http2/network.ts");
   return http2Network();
 }
-export type { TransportMetrics } from "./server/transport-metrics.ts";
+export type { TransportMetrics } from "./server-streams/transport-metrics.ts";

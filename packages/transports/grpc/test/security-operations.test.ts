@@ -5,7 +5,7 @@ import { securityMethods } from "@varve/proto";
 import { expect, test } from "vitest";
 import { securityOperations } from "../src/operations/security.ts";
 import { invoke, type Operation } from "../src/operations/table.ts";
-import { fromAccessDecision, fromAcl, fromAclFilter, toAcl } from "../src/security/values.ts";
+import { fromAccessDecision, fromAcl, fromAclFilter, toAcl } from "../src/operations/values/security.ts";
 
 const { signal } = new AbortController();
 const key = new Uint8Array(32).fill(1);

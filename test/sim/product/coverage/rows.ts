@@ -10,9 +10,8 @@ import { reasonsNotCalled } from "./reasons.ts";
 const tableDirectory = new URL("../../../../packages/transports/grpc/src/operations/", import.meta.url);
 
 async function loadOperations(): Promise<Operation[]> {
-  const modules: object[] = await Promise.all(
-    readdirSync(tableDirectory).map((name) => import(new URL(name, tableDirectory).href)),
-  );
+  const files = readdirSync(tableDirectory).filter((name) => name.endsWith(".ts"));
+  const modules: object[] = await Promise.all(files.map((name) => import(new URL(name, tableDirectory).href)));
   const members = modules.flatMap(Object.values).flatMap((exported) => Object.values(Object(exported)));
   return members.filter((member): member is Operation => Object(member).encodeRequest !== undefined);
 }

@@ -7,6 +7,7 @@ import { failureOf, type ProtocolName } from "@varve/model";
 import { redriveMarkOf } from "@varve/record";
 import { type Clock, sleep, stepBudgetMs } from "@varve/runtime";
 import { holderOf } from "../fairness/fair-pool.ts";
+import type { Routes } from "../subjects/routes.ts";
 import type { CatchUpReads } from "../subscriptions/catch-up.ts";
 import type { Chunk, SharedRecord } from "../subscriptions/chunk.ts";
 import type { FeedPartition } from "../subscriptions/chunk-cache.ts";
@@ -16,7 +17,6 @@ import type { BusCaller } from "./contract.ts";
 import { LaggingScans, scanAt } from "./lagging-scans.ts";
 import type { Loss } from "./loss-log.ts";
 import { RecordMessage } from "./message.ts";
-import type { Routes } from "./routes.ts";
 import { type Matcher, offsetIn, type Scan, type Track, type TrackEntry } from "./track.ts";
 
 /** The services and metrics that a node's publish/subscribe delivery (the subject bus) shares among all partitions. */

@@ -3,10 +3,10 @@
 import { type Failure, protocols, separatorOfTopic, translateSubject } from "@varve/model";
 import { type Clock, forEachInSlices, type Timer } from "@varve/runtime";
 import type { RateQuota } from "@varve/security";
+import type { Routes } from "../subjects/routes.ts";
+import { literalPrefix, type SubjectFilter } from "../subjects/subject-filter.ts";
 import type { BusTopic } from "./bus-topic.ts";
 import type { BusCaller, BusCursor, BusMessage, BusSubscriber } from "./contract.ts";
-import type { Routes } from "./routes.ts";
-import { literalPrefix, type SubjectFilter } from "./subject-filter.ts";
 import { Track, type TrackEntry, type TrackOwner } from "./track.ts";
 
 export interface ReaderHost {

@@ -3,14 +3,14 @@
 import { ClusterError, type ProtocolName } from "@varve/model";
 import { ThrottledLogger, untilAborted } from "@varve/runtime";
 import type { GatewayPorts, KnownTopic } from "../options.ts";
+import type { Routes } from "../subjects/routes.ts";
+import type { SubjectFilter } from "../subjects/subject-filter.ts";
 import type { Feeds } from "../subscriptions/feeds.ts";
 import { BusReader, type ReaderHost } from "./bus-reader.ts";
 import { BusTopic, type TopicHost } from "./bus-topic.ts";
 import type { BusCaller, BusCursor, BusMessage, BusSubscriber, RecordPosition } from "./contract.ts";
 import { LossLog } from "./loss-log.ts";
 import { RecordMessage } from "./message.ts";
-import type { Routes } from "./routes.ts";
-import type { SubjectFilter } from "./subject-filter.ts";
 
 export interface SubjectBusOptions {
   readonly ports: GatewayPorts;

@@ -3,9 +3,9 @@
 
 import type { TopicId } from "@varve/client";
 import { type ProtocolName, protocols, type Subject } from "@varve/model";
+import type { SubjectFilter } from "../subjects/subject-filter.ts";
+import { SubjectTrie } from "../subjects/subject-trie.ts";
 import type { BusCaller, BusCursor, BusMessage, BusSubscriber } from "./contract.ts";
-import type { SubjectFilter } from "./subject-filter.ts";
-import { SubjectTrie } from "./subject-trie.ts";
 
 export interface TrackOwner {
   readonly caller: BusCaller;

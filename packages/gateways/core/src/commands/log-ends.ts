@@ -3,9 +3,9 @@
 import type { ProtocolName } from "@varve/model";
 import { sleep, withTimeout } from "@varve/runtime";
 import type { BusCursor } from "../bus/contract.ts";
-import type { SubjectFilter } from "../bus/subject-filter.ts";
 import type { Gateway } from "../gateway.ts";
 import { gatewayRequestMs } from "../limits.ts";
+import type { SubjectFilter } from "../subjects/subject-filter.ts";
 
 /** The longest wait for an ending subscription to receive the messages that were acknowledged before its end. */
 export const catchUpMs = 5_000;

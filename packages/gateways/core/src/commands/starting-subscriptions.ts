@@ -3,8 +3,8 @@
 
 import type { Subject } from "@varve/model";
 import type { Clock } from "@varve/runtime";
-import type { SubjectFilter } from "../bus/subject-filter.ts";
-import { SubjectTrie } from "../bus/subject-trie.ts";
+import type { SubjectFilter } from "../subjects/subject-filter.ts";
+import { SubjectTrie } from "../subjects/subject-trie.ts";
 
 export interface WaitLimits {
   /**

@@ -4,10 +4,10 @@ import { type Failure, toFailure } from "@varve/model";
 import { forEachInSlices } from "@varve/runtime";
 import type { BusReader, BusSubscription } from "../bus/bus-reader.ts";
 import type { BusCaller, BusSubscriber } from "../bus/contract.ts";
-import type { SubjectFilter } from "../bus/subject-filter.ts";
 import { SubscriptionAccount } from "../fairness/subscription-account.ts";
 import type { Gateway } from "../gateway.ts";
 import type { InterestTable } from "../interest/interest-table.ts";
+import type { SubjectFilter } from "../subjects/subject-filter.ts";
 import { catchUp, locateWithin } from "./log-ends.ts";
 
 export interface CountedSubscription {

@@ -2,8 +2,8 @@
 
 import { ClusterError } from "@varve/model";
 import type { Principal } from "@varve/security";
-import type { SubjectFilter } from "../bus/subject-filter.ts";
 import { patternSearchBytes } from "../limits.ts";
+import type { SubjectFilter } from "../subjects/subject-filter.ts";
 import { type FairPool, holderOf } from "./fair-pool.ts";
 
 /**

@@ -3,11 +3,11 @@
 
 import { type NodeId, type ProtocolName, protocols, type Subject, uuidToText } from "@varve/model";
 import { forEachInSlices, type MemoryGate, type StateMemory, type Timer } from "@varve/runtime";
-import type { SubjectFilter } from "../bus/subject-filter.ts";
-import { SubjectTrie } from "../bus/subject-trie.ts";
 import { subscriptionBytes } from "../fairness/subscription-account.ts";
 import type { NodeLinks } from "../node-links.ts";
 import type { GatewayPorts } from "../options.ts";
+import type { SubjectFilter } from "../subjects/subject-filter.ts";
+import { SubjectTrie } from "../subjects/subject-trie.ts";
 import { type InterestUpdate, InterestUpdater, peerPressures, updateTimeoutMs } from "./interest-updater.ts";
 
 export interface InterestEntry {

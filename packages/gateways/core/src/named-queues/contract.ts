@@ -7,7 +7,8 @@
 import type { CatalogQuery, CatalogTable } from "@varve/api";
 import type { TopicSpec } from "@varve/client";
 import type { BusCaller } from "../bus/contract.ts";
-import type { GroupSettings, Named, TopicRef } from "./named-entity.ts";
+import type { NamingProtocol, TopicRef } from "../topic-names.ts";
+import type { GroupSettings, Named } from "./named-entity.ts";
 import type { NamedPulls } from "./pull-contract.ts";
 import type { NamedWrites } from "./write-contract.ts";
 
@@ -39,8 +40,6 @@ export type WantedNames = (name: string) => {
   readonly topic?: string | undefined;
   readonly group?: string | undefined;
 };
-
-export type NamingProtocol = "sqs" | "pubsub" | "pulsar";
 
 export interface Row<Value> {
   readonly key: string;

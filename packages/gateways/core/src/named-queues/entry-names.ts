@@ -2,9 +2,16 @@
 
 import { legalNamesOf } from "@varve/model";
 import type { BusCaller } from "../bus/contract.ts";
-import { type ClientName, entryNameOf, homeTopicOf, mayClaim, requireClaim } from "../topic-names.ts";
+import {
+  type ClientName,
+  entryNameOf,
+  homeTopicOf,
+  mayClaim,
+  type NamingProtocol,
+  requireClaim,
+} from "../topic-names.ts";
 import { hasAccess, type Place, requireAccess } from "./access.ts";
-import type { NamedAccess, NamedSpec, NamingProtocol, WantedNames } from "./contract.ts";
+import type { NamedAccess, NamedSpec, WantedNames } from "./contract.ts";
 
 export class EntryNames {
   readonly #protocol: NamingProtocol;

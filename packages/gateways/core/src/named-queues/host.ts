@@ -7,8 +7,7 @@ import type { BusTopics } from "../publishing/bus-topics.ts";
 import type { Publisher } from "../publishing/publisher.ts";
 import type { QueueGroups } from "../queues/storage/queue-groups.ts";
 import type { QueueTopics } from "../queues/storage/queue-topics.ts";
-import type { NamingProtocol } from "./contract.ts";
-import type { TopicRef } from "./named-entity.ts";
+import type { NamingProtocol, TopicRef } from "../topic-names.ts";
 
 export interface NamedHost extends Pick<GatewayOptions, "cluster"> {
   readonly gateway: Pick<GatewayOptions, "ports" | "topicOf" | "permissionsOf"> & {

@@ -1,15 +1,9 @@
 // A topic or queue that a client has created by name, as a registry returns it.
 
-import type { TopicId } from "@varve/client";
 import type { QueueConfigKey } from "@varve/model";
+import type { TopicRef } from "../topic-names.ts";
 
 export type GroupSettings = { readonly [Key in QueueConfigKey]?: string };
-
-/** A topic's name and id. The id tells the topic from a deleted or later topic of the same name. */
-export interface TopicRef {
-  readonly topic: string;
-  readonly topicId: TopicId;
-}
 
 /**
  * A resource that a client has created by name: a topic (Pub/Sub, Pulsar), a share group on such a topic (a

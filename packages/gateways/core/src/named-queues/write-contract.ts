@@ -3,7 +3,7 @@
 import type { RecordField } from "@varve/client";
 import type { BusCaller, RecordPosition } from "../bus/contract.ts";
 import type { Published, PublishFailure } from "../publishing/contract.ts";
-import type { TopicRef } from "./named-entity.ts";
+import type { TopicRef } from "../topic-names.ts";
 
 export type RecordHeader = readonly [name: string, value: RecordField];
 

@@ -7,8 +7,8 @@ import { gatewayDeliveryMs } from "../limits.ts";
 import type { Destination, PublishFailure } from "../publishing/contract.ts";
 import { publishFailure } from "../publishing/pending-message.ts";
 import type { QueueTopics } from "../queues/storage/queue-topics.ts";
+import type { TopicRef } from "../topic-names.ts";
 import type { NamedHost } from "./host.ts";
-import type { TopicRef } from "./named-entity.ts";
 import type { NamedRecord, NamedWriter, NamedWrites } from "./write-contract.ts";
 
 const sweepSizeMin = 64;

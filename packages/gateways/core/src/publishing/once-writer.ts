@@ -9,12 +9,12 @@ import { bytesOfSubject, ClusterError, type ErrorCode, type Failure, getOrInsert
 import { BatchBuilder, partitionForKey, RecordRules, sequencePlus } from "@varve/record";
 import { exactBackoff, retry, Semaphore, sleep } from "@varve/runtime";
 import type { BusCaller } from "../bus/contract.ts";
-import type { Routes } from "../bus/routes.ts";
 import type { ClusterView } from "../cluster-view.ts";
 import { awaitQuota } from "../fairness/quota-wait.ts";
 import type { GatewayPorts, KnownTopic } from "../options.ts";
 import { checkReplySubject } from "../records/header-access.ts";
 import { producedBytes } from "../records/record-size.ts";
+import type { Routes } from "../subjects/routes.ts";
 import type { OutgoingMessage } from "./contract.ts";
 import { headersOf } from "./message-fields.ts";
 

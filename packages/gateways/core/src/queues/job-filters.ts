@@ -10,7 +10,7 @@ import {
   translateSubject,
 } from "@varve/model";
 import type { BusCaller } from "../bus/contract.ts";
-import { literalPrefix, matchesFilter, parseFilter, type SubjectFilter } from "../bus/subject-filter.ts";
+import { literalPrefix, matchesFilter, parseFilter, type SubjectFilter } from "../subjects/subject-filter.ts";
 import type { QueueSpec } from "./contract.ts";
 
 /**

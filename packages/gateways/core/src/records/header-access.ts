@@ -11,7 +11,7 @@ import {
   subjectOfBytes,
 } from "@varve/model";
 import type { Permissions } from "@varve/security";
-import type { Routes } from "../bus/routes.ts";
+import type { Routes } from "../subjects/routes.ts";
 
 /** A record of a caller that may write only some keys of the topic. */
 export interface LimitedWrite {

@@ -4,7 +4,7 @@ import type { ProducerRecord, RecordField } from "@varve/client";
 import { type Failure, messageHeaders, queueHeaders } from "@varve/model";
 import type { TimeSlicer } from "@varve/runtime";
 import type { Permissions } from "@varve/security";
-import type { Routes } from "../bus/routes.ts";
+import type { Routes } from "../subjects/routes.ts";
 import type { GatewayRecord } from "./gateway-record.ts";
 import { checkHeader, checkReplySubject, protocolOfTopic, subjectOfField } from "./header-access.ts";
 import { RecordError } from "./record-error.ts";

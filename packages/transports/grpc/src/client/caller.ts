@@ -17,6 +17,7 @@ import type {
 import { TopicIds } from "@varve/model";
 import { healthMethods, servingStatus } from "@varve/proto";
 import type { Clock, MessageNetwork } from "@varve/runtime";
+import type { DataCallEvents } from "../client-streams/data-call.ts";
 import { type FetchCall, openFetchCall } from "../fetch/fetch-call.ts";
 import { HeartbeatCall } from "../groups/heartbeat-call.ts";
 import { callerCallMsDefault, fetchWindowBytesDefault, messageBytesMax } from "../limits.ts";
@@ -34,7 +35,6 @@ import { transactionOperations } from "../operations/transactions.ts";
 import { openProduceCall, type ProduceCall } from "../produce/produce-call.ts";
 import { SubscriptionCall } from "../queues/subscription-call.ts";
 import { callUnary, operationCaller, type UnaryCalls } from "./call-unary.ts";
-import type { DataCallEvents } from "./data-call.ts";
 
 export interface GrpcCallerOptions {
   readonly network: MessageNetwork;

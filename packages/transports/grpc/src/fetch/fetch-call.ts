@@ -4,7 +4,7 @@ import type { FetchRequest, FetchResult } from "@varve/api";
 import { ClusterError, invariant, type TopicIds } from "@varve/model";
 import { fetchMethod } from "@varve/proto";
 import type { Clock, MessageConnection } from "@varve/runtime";
-import { type DataCall, type DataCallEvents, DataCallStream } from "../client/data-call.ts";
+import { type DataCall, type DataCallEvents, DataCallStream } from "../client-streams/data-call.ts";
 import { fetchInFlightMax, fetchRunEntriesMin, initialCreditBytes } from "../limits.ts";
 import { decodeFetchResponse, encodeFetchRequest, type FetchExtras, type FetchResponse } from "./fetch-codec.ts";
 import { RunPacker, RunUnpacker, repeatableEntries, repeatableResults } from "./runs.ts";

@@ -4,7 +4,7 @@ import type { FetchEntry, FetchRequest, FetchResult } from "@varve/api";
 import { ClusterError, type Failure, type Offset, type TopicId, type TopicIds } from "@varve/model";
 import type { OutgoingMessage } from "@varve/runtime";
 import { entriesMax, fetchBytesMax, fetchWaitMsMax } from "../limits.ts";
-import { invalid, repeatedPartition } from "../server/request-validation.ts";
+import { invalid, repeatedPartition } from "../wire/request-validation.ts";
 import { WireReader } from "../wire/wire-reader.ts";
 import { type EncodedMessage, WireWriter } from "../wire/wire-writer.ts";
 import { decodeResult, encodeResult } from "./fetch-result-codec.ts";

@@ -3,7 +3,7 @@
 import { releaseAll } from "@varve/runtime";
 import type { RateQuota } from "@varve/security";
 import { fetchBytesMax, fetchBytesUnderPressureMax } from "../limits.ts";
-import type { ServedContext } from "../server/served-stream.ts";
+import type { ServedContext } from "../server-streams/served-stream.ts";
 import type { FetchResponse } from "./fetch-codec.ts";
 
 export function batchBytes(response: FetchResponse): number {

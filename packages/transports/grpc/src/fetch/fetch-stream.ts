@@ -7,8 +7,8 @@ import type { FetchEntry, FetchRequest, FetchResult, FetchStop } from "@varve/ap
 import { invariant, renewedMap } from "@varve/model";
 import type { StreamStatus, Timer } from "@varve/runtime";
 import { busyStreamsShare, fetchCreditBytesMax, fetchInFlightMax, throttledFetchMsMax } from "../limits.ts";
-import { DataStream, type DataStreamOptions, failures } from "../server/data-stream.ts";
-import { drainingStatus } from "../server/served-stream.ts";
+import { DataStream, type DataStreamOptions, failures } from "../server-streams/data-stream.ts";
+import { drainingStatus } from "../server-streams/served-stream.ts";
 import { toClusterError } from "../wire/status.ts";
 import { decodeFetchRequest, encodeFetchResponse, type FetchResponse } from "./fetch-codec.ts";
 import { batchBytes, fetchBytesMaxNow, releaseBatches } from "./fetch-responses.ts";

@@ -3,7 +3,7 @@
 
 import type { FetchEntry } from "@varve/api";
 import { fetchRunStreamsMax } from "../limits.ts";
-import { repeatedPartition } from "../server/request-validation.ts";
+import { repeatedPartition } from "../wire/request-validation.ts";
 import type { DecodedFetch, FetchResponse } from "./fetch-codec.ts";
 import { RunPacker, RunUnpacker, repeatableEntries, repeatableResults } from "./runs.ts";
 

@@ -12,8 +12,8 @@ import type { ErrorReason } from "@varve/model";
 import { type contract, groupMethods } from "@varve/proto";
 import { atLeast, bounded, fromOutcome, invalidRequest, toOutcome } from "../admin/values.ts";
 import { adminRequestBytesMax, entriesMax, groupPartitionsMax } from "../limits.ts";
+import { fromTopics, toAssignedTopics, toSettings, toTopicPartitions } from "../operations/values/groups.ts";
 import { WireReader } from "../wire/wire-reader.ts";
-import { fromTopics, toAssignedTopics, toSettings, toTopicPartitions } from "./values.ts";
 
 const codec = groupMethods.Heartbeat;
 

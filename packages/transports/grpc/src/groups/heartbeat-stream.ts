@@ -11,7 +11,7 @@ import {
   quietStreamHeartbeatBytesMax,
   quietStreamHeartbeatsMax,
 } from "../limits.ts";
-import { drainingStatus, type ServedContext, type ServedStream } from "../server/served-stream.ts";
+import { drainingStatus, type ServedContext, type ServedStream } from "../server-streams/served-stream.ts";
 import { failedStatus, okStatus, toClusterError } from "../wire/status.ts";
 import {
   decodeHeartbeats,

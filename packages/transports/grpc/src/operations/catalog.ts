@@ -9,11 +9,11 @@ import {
 } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import { catalogMethods } from "@varve/proto";
-import { oneOf } from "../security/values.ts";
 import { rpcsOf } from "./rpc.ts";
 import { defineOperations, type Operations } from "./table.ts";
 import type * as wire from "./value-types.gen.ts";
 import type { CatalogService } from "./value-types.gen.ts";
+import { oneOf } from "./values/security.ts";
 
 export const catalogOperations: Operations<CatalogPeerApi> = defineOperations<CatalogPeerApi, CatalogService>(
   rpcsOf(catalogMethods),

@@ -4,12 +4,12 @@ import type { JobPeerApi, QueueApi, QueuePeerApi, QueueStateBlock, TransactionPe
 import { coordinationMethods } from "@varve/proto";
 import { mapOutcomes, onePerItem } from "../admin/values.ts";
 import { entriesMax, groupPartitionsMax } from "../limits.ts";
-import { toProducer, toProtocol, toTransactionOutcome } from "../transactions/values.ts";
 import { jobPeerOperations } from "./job-coordination.ts";
 import { fromQueueHeartbeat, queueOperations, toQueueHeartbeat } from "./queues.ts";
 import { rpcsOf } from "./rpc.ts";
 import { defineOperations, forwarded, type Operations } from "./table.ts";
 import type { CoordinationService } from "./value-types.gen.ts";
+import { toProducer, toProtocol, toTransactionOutcome } from "./values/transactions.ts";
 
 const service = rpcsOf<CoordinationService>(coordinationMethods);
 

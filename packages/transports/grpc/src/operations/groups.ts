@@ -4,12 +4,12 @@ import { type GroupApi, type MemberDescription, topicsPerWaitMax, waitsPerReport
 import { commitOffsetsMax } from "@varve/model";
 import { groupMethods } from "@varve/proto";
 import { invalidRequest, onePerItem } from "../admin/values.ts";
-import { checkPartitions, toSettings } from "../groups/values.ts";
 import { groupTopicsMax } from "../limits.ts";
 import { rpcsOf } from "./rpc.ts";
 import { defineOperations, type Operations } from "./table.ts";
 import type * as values from "./value-types.gen.ts";
 import type { GroupService } from "./value-types.gen.ts";
+import { checkPartitions, toSettings } from "./values/groups.ts";
 
 /** The part of `GroupApi` that is served as unary calls. Heartbeats share a stream instead. */
 type UnaryGroupApi = Omit<GroupApi, "heartbeat">;

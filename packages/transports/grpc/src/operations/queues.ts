@@ -18,15 +18,15 @@ import {
 } from "@varve/model";
 import { queueMethods } from "@varve/proto";
 import { atLeast, invalidRequest, mapOutcomes, onePerItem, required } from "../admin/values.ts";
-import { checkPartitions } from "../groups/values.ts";
 import { acquireWaitMsMax, entriesMax, fetchBytesMax, groupTopicsMax, throttledFetchMsMax } from "../limits.ts";
-import { checkRange, fromAcknowledgement, toAcknowledgement, withinRequestLimits } from "../queues/acknowledgements.ts";
-import { oneOf } from "../security/values.ts";
-import { repeatedPartition } from "../server/request-validation.ts";
+import { repeatedPartition } from "../wire/request-validation.ts";
 import { rpcsOf } from "./rpc.ts";
 import { defineOperations, type Operations } from "./table.ts";
 import type * as values from "./value-types.gen.ts";
 import type { QueueService } from "./value-types.gen.ts";
+import { checkRange, fromAcknowledgement, toAcknowledgement, withinRequestLimits } from "./values/acknowledgements.ts";
+import { checkPartitions } from "./values/groups.ts";
+import { oneOf } from "./values/security.ts";
 
 const jobStates: readonly JobState[] = ["ready", "locked", "delayed", "blocked", "dead"];
 const jobChanges: readonly JobChangeRequest["action"][] = ["cancel", "abort", "promote", "reopen"];

@@ -14,11 +14,11 @@ import {
 } from "@varve/api";
 import { schemaMethods } from "@varve/proto";
 import { required } from "../admin/values.ts";
-import { oneOf } from "../security/values.ts";
 import { rpcsOf } from "./rpc.ts";
 import { defineOperations, type Operations } from "./table.ts";
 import type * as values from "./value-types.gen.ts";
 import type { SchemaService } from "./value-types.gen.ts";
+import { oneOf } from "./values/security.ts";
 
 const settingNames = ["compatibility", "mode", "normalize", "compatibilityPolicy", "protobufMapEntries"] as const;
 /** The most references that a schema message may list. The registry's own limit is lower. */

@@ -5,6 +5,9 @@ import { saslMechanisms } from "@varve/model";
 import { securityMethods } from "@varve/proto";
 import { mapOutcomes } from "../admin/values.ts";
 import { entriesMax } from "../limits.ts";
+import { rpcsOf } from "./rpc.ts";
+import { defineOperations, type Operations } from "./table.ts";
+import type { SecurityService } from "./value-types.gen.ts";
 import {
   fromAccessDecision,
   fromAccessQuery,
@@ -22,10 +25,7 @@ import {
   toQuotaValues,
   toUserChange,
   withMechanism,
-} from "../security/values.ts";
-import { rpcsOf } from "./rpc.ts";
-import { defineOperations, type Operations } from "./table.ts";
-import type { SecurityService } from "./value-types.gen.ts";
+} from "./values/security.ts";
 
 export const securityOperations: Operations<SecurityApi> = defineOperations<
   SecurityApi,

@@ -4,17 +4,17 @@ import type { TransactionApi } from "@varve/api";
 import { commitOffsetsMax } from "@varve/model";
 import { transactionMethods } from "@varve/proto";
 import { onePerItem, required } from "../admin/values.ts";
+import { rpcsOf } from "./rpc.ts";
+import { defineOperations, type Operations } from "./table.ts";
+import type * as values from "./value-types.gen.ts";
+import type { TransactionService } from "./value-types.gen.ts";
 import {
   toProducer,
   toProducerKey,
   toProtocol,
   toTransactionalId,
   toTransactionOutcome,
-} from "../transactions/values.ts";
-import { rpcsOf } from "./rpc.ts";
-import { defineOperations, type Operations } from "./table.ts";
-import type * as values from "./value-types.gen.ts";
-import type { TransactionService } from "./value-types.gen.ts";
+} from "./values/transactions.ts";
 
 const byTransactionalId = {
   decode: ({ transactionalId }: values.AbortTransactionRequest): [string] => [toTransactionalId(transactionalId)],

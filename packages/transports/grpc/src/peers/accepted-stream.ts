@@ -5,8 +5,8 @@ import { ClusterError, type ErrorCode } from "@varve/model";
 import { callerMessage, type contract } from "@varve/proto";
 import type { IncomingConnection, IncomingStream, StreamEvents, StreamStatus, Timer } from "@varve/runtime";
 import { handshakeMsMax } from "../limits.ts";
-import type { CallContext } from "../server/serve-unary.ts";
-import { drainingMessage } from "../server/served-stream.ts";
+import type { CallContext } from "../server-streams/serve-unary.ts";
+import { drainingMessage } from "../server-streams/served-stream.ts";
 import { failedStatus, fromStatus, okStatus, toClusterError } from "../wire/status.ts";
 import type { StreamKind } from "./stream-kinds.ts";
 

@@ -14,7 +14,7 @@ import {
 } from "@varve/proto";
 import { fromFailure, invalidRequest, toFailure, toOffset } from "../admin/values.ts";
 import { peerContentBytesMax } from "../limits.ts";
-import type { PeerMethod } from "../server/transport-metrics.ts";
+import type { PeerMethod } from "../server-streams/transport-metrics.ts";
 import type { EncodedMessage } from "../wire/wire-writer.ts";
 import { decodeFollowerMessage, encodeFollowerMessage, splitFollowerMessage } from "./follower-codec.ts";
 import { decodeLeaderMessage, encodeLeaderEntries, splitLeaderMessage } from "./leader-codec.ts";

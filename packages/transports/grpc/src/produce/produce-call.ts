@@ -4,7 +4,7 @@ import type { ProduceRequest, ProduceResult } from "@varve/api";
 import { ClusterError, invariant, type TopicIds } from "@varve/model";
 import { produceMethod } from "@varve/proto";
 import type { Clock, MessageConnection } from "@varve/runtime";
-import { type DataCall, type DataCallEvents, DataCallStream } from "../client/data-call.ts";
+import { type DataCall, type DataCallEvents, DataCallStream } from "../client-streams/data-call.ts";
 import { callerProduceInFlightMax, initialCreditBytes, messageBytesMax, uploadBytesPerMsMin } from "../limits.ts";
 import { encodeProduceRequest } from "./produce-codec.ts";
 import { decodeProduceResponse, type ProduceResponse } from "./response-codec.ts";

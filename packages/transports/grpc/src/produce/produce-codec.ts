@@ -4,8 +4,8 @@
 import type { Acks, ProduceEntry, ProduceRequest, TransactionalWrite } from "@varve/api";
 import { appended, ClusterError, type Failure, type TopicId, type TopicIds, toFailure } from "@varve/model";
 import { entriesMax, produceTimeoutMsDefault, produceTimeoutMsMax } from "../limits.ts";
-import { invalid, repeatedPartition } from "../server/request-validation.ts";
-import { toProtocol, toTransactionalId } from "../transactions/values.ts";
+import { toProtocol, toTransactionalId } from "../operations/values/transactions.ts";
+import { invalid, repeatedPartition } from "../wire/request-validation.ts";
 import { WireReader } from "../wire/wire-reader.ts";
 import { type EncodedMessage, WireWriter } from "../wire/wire-writer.ts";
 

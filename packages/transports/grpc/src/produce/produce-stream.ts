@@ -6,7 +6,7 @@ import type { Acks, ProduceRequest, ProduceResult } from "@varve/api";
 import { appended, InvariantError } from "@varve/model";
 import type { MemoryShare, StreamStatus } from "@varve/runtime";
 import { produceInFlightMax, resultsPerResponseMax } from "../limits.ts";
-import { DataStream, type DataStreamOptions, failures } from "../server/data-stream.ts";
+import { DataStream, type DataStreamOptions, failures } from "../server-streams/data-stream.ts";
 import { toClusterError } from "../wire/status.ts";
 import { decodeProduceRequest } from "./produce-codec.ts";
 import { encodeProduceResponse, type ProduceAnswer } from "./response-codec.ts";

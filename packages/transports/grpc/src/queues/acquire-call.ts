@@ -3,8 +3,8 @@
 import type { AcquiredJobs, Outcome, QueueApi } from "@varve/api";
 import type { IncomingStream, StreamStatus } from "@varve/runtime";
 import { queueOperations } from "../operations/queues.ts";
-import { UnaryCall } from "../server/serve-unary.ts";
-import { drainingStatus, type ServedContext, type ServedStream } from "../server/served-stream.ts";
+import { UnaryCall } from "../server-streams/serve-unary.ts";
+import { drainingStatus, type ServedContext, type ServedStream } from "../server-streams/served-stream.ts";
 import { okStatus } from "../wire/status.ts";
 import type { AcquireLimits } from "./acquire-limits.ts";
 import { encodeAcquireResponse, releaseAcquired } from "./acquire-response.ts";

@@ -6,8 +6,8 @@ import { ClusterError } from "@varve/model";
 import { byteLengthOf } from "@varve/runtime";
 import { fetchBytesMaxNow } from "../fetch/fetch-responses.ts";
 import { busyStreamsShare, throttledFetchMsMax } from "../limits.ts";
-import type { ServedContext } from "../server/served-stream.ts";
-import type { Throttle } from "../server/throttle.ts";
+import type { ServedContext } from "../server-streams/served-stream.ts";
+import type { Throttle } from "../server-streams/throttle.ts";
 
 type Outcomes = readonly Outcome<AcquiredJobs>[];
 type Acquire = (request: AcquireRequest) => Promise<Outcomes>;

@@ -13,8 +13,8 @@ import { ClusterError } from "@varve/model";
 import { queueMethods } from "@varve/proto";
 import type { MessageConnection, OutgoingMessage, OutgoingStream, StreamEvents, StreamStatus } from "@varve/runtime";
 import { onePerItem } from "../admin/values.ts";
+import { withinRequestLimits } from "../operations/values/acknowledgements.ts";
 import { fromStatus, toClusterError } from "../wire/status.ts";
-import { withinRequestLimits } from "./acknowledgements.ts";
 import {
   decodeSubscriptionResponse,
   encodeAcknowledge,

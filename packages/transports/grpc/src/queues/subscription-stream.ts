@@ -6,7 +6,7 @@ import type { IncomingStream, StreamStatus } from "@varve/runtime";
 import { atLeast, invalidRequest } from "../admin/values.ts";
 import { subscriptionBytesMax, subscriptionRequestsMax } from "../limits.ts";
 import { queueOperations } from "../operations/queues.ts";
-import { drainingStatus, type ServedContext, type ServedStream } from "../server/served-stream.ts";
+import { drainingStatus, type ServedContext, type ServedStream } from "../server-streams/served-stream.ts";
 import { errorStatus, failedStatus, okStatus, toClusterError } from "../wire/status.ts";
 import type { EncodedMessage } from "../wire/wire-writer.ts";
 import type { AcquireLimits } from "./acquire-limits.ts";

@@ -2,8 +2,8 @@
 
 import { gatewayMethods } from "@varve/proto";
 import type { IncomingStream, StreamStatus } from "@varve/runtime";
+import type { GrpcSession, ServedContext, ServedStream } from "../server-streams/served-stream.ts";
 import type { GrpcProtocol } from "./grpc-protocol.ts";
-import type { GrpcSession, ServedContext, ServedStream } from "./served-stream.ts";
 
 /** Returns the handler of a stream of one of `gatewayMethods`, or a status to reject it. */
 export type GatewayRoute = (

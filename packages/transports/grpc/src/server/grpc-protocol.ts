@@ -2,7 +2,7 @@
 
 import type { IncomingConnection, IncomingStream, StreamStatus } from "@varve/runtime";
 import type { ConnectionLabels, Session } from "@varve/security";
-import type { ServedContext, ServedStream } from "./served-stream.ts";
+import type { ServedContext, ServedStream } from "../server-streams/served-stream.ts";
 
 export interface GrpcProtocol {
   readonly name: "pubsub";

@@ -4,9 +4,9 @@ import { healthMethods, servingStatus } from "@varve/proto";
 import type { IncomingStream, StreamStatus, Timer } from "@varve/runtime";
 import type { Gate } from "@varve/security";
 import { unaryCallMsMax } from "../limits.ts";
+import type { UnaryHandler } from "../server-streams/serve-unary.ts";
+import { drainingMessage, type ServedContext, type ServedStream } from "../server-streams/served-stream.ts";
 import { failedStatus, toClusterError } from "../wire/status.ts";
-import type { UnaryHandler } from "./serve-unary.ts";
-import { drainingMessage, type ServedContext, type ServedStream } from "./served-stream.ts";
 
 type LoginDeadline = Pick<Gate<unknown>, "suspendDeadline">;
 

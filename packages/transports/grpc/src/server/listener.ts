@@ -36,15 +36,20 @@ import {
   produceWindowBytesMax,
   sweepIntervalMs,
 } from "../limits.ts";
-import { Admission, type AdmissionHost, isHealthMethod } from "../sessions/admission.ts";
+import {
+  drainingMessage,
+  type GrpcServices,
+  type ServedStream,
+  startingMessage,
+} from "../server-streams/served-stream.ts";
+import { Throttles } from "../server-streams/throttle.ts";
+import { type TransportMetrics, transportMetrics } from "../server-streams/transport-metrics.ts";
+import { Admission, type AdmissionHost, isHealthMethod } from "./admission.ts";
 import { DeferredGateway, type GatewayRoute } from "./deferred-gateway.ts";
 import type { GrpcProtocol } from "./grpc-protocol.ts";
 import { Health, HealthWatch } from "./health.ts";
 import { sessionMethods, uploadMethods } from "./methods.ts";
-import { drainingMessage, type GrpcServices, type ServedStream, startingMessage } from "./served-stream.ts";
 import { StreamCounts } from "./stream-counts.ts";
-import { Throttles } from "./throttle.ts";
-import { type TransportMetrics, transportMetrics } from "./transport-metrics.ts";
 
 /** One address that serves clients. */
 export interface ClientEndpoint {

@@ -23,9 +23,9 @@ import { ProduceStream } from "../produce/produce-stream.ts";
 import { AcquireCall } from "../queues/acquire-call.ts";
 import { AcquireLimits } from "../queues/acquire-limits.ts";
 import { SubscriptionStream } from "../queues/subscription-stream.ts";
-import { UnaryCall } from "./serve-unary.ts";
-import type { GrpcSession, ServedContext, ServedStream } from "./served-stream.ts";
-import type { ServedMethod } from "./transport-metrics.ts";
+import { UnaryCall } from "../server-streams/serve-unary.ts";
+import type { GrpcSession, ServedContext, ServedStream } from "../server-streams/served-stream.ts";
+import type { ServedMethod } from "../server-streams/transport-metrics.ts";
 
 /** Creates the handler of one method's stream. Returns undefined if the session lacks the method's service. */
 type Route = (

@@ -4,7 +4,7 @@ import { ClusterError } from "@varve/model";
 import { securityMethods } from "@varve/proto";
 import type { IncomingStream, StreamStatus, Timer } from "@varve/runtime";
 import { type Gate, type Login, loginMessageBytesMax, loginMsMax, sessionTokenMs } from "@varve/security";
-import { drainingStatus, type ServedContext, type ServedStream } from "../server/served-stream.ts";
+import { drainingStatus, type ServedContext, type ServedStream } from "../server-streams/served-stream.ts";
 import { errorStatus, failedStatus, okStatus } from "../wire/status.ts";
 
 const labels = { method: "login" } as const;

@@ -2,7 +2,7 @@
 // paused until then, and afterwards forwards its events to the method's handler.
 
 import type { IncomingStream, StreamEvents, StreamStatus } from "@varve/runtime";
-import { drainingStatus, type ServedStream } from "../server/served-stream.ts";
+import { drainingStatus, type ServedStream } from "../server-streams/served-stream.ts";
 
 export class PendingStream implements ServedStream {
   readonly #stream: IncomingStream;

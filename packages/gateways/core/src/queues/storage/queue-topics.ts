@@ -6,10 +6,10 @@ import { ClusterError, type ProtocolName } from "@varve/model";
 import { untilAborted } from "@varve/runtime";
 import { gatewayNodePrincipal, type Principal } from "@varve/security";
 import type { ClientLease } from "../../client-pool.ts";
-import type { TopicRef } from "../../named-queues/named-entity.ts";
 import type { NodeClient } from "../../node-client.ts";
 import type { KnownTopic } from "../../options.ts";
 import type { BusTopics } from "../../publishing/bus-topics.ts";
+import type { TopicRef } from "../../topic-names.ts";
 import { type Departure, TopicClaims, type TopicClaimsOptions } from "./topic-claims.ts";
 
 type TopicConfig = NonNullable<TopicSpec["config"]>;

@@ -5,10 +5,9 @@
 
 import { decodeTopicClaim, encodeTopicClaim, exchangesTable, type TopicClaim, topicClaimsTable } from "@varve/api";
 import type { TopicId } from "@varve/client";
-import type { Routes } from "../../bus/routes.ts";
-import type { TopicRef } from "../../named-queues/named-entity.ts";
 import type { GatewayOptions } from "../../options.ts";
-import { topicClaimKey } from "../../topic-names.ts";
+import type { Routes } from "../../subjects/routes.ts";
+import { type TopicRef, topicClaimKey } from "../../topic-names.ts";
 
 /**
  * A check that is run during the cleanup of a deleted queue. It rejects if the queue's stored

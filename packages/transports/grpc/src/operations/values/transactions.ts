@@ -2,7 +2,7 @@
 
 import type { ProducerIdentity, TransactionOutcome, TransactionProtocol } from "@varve/api";
 import { validateTransactionalId } from "@varve/model";
-import { atLeast, invalidRequest, required } from "../admin/values.ts";
+import { atLeast, invalidRequest, required } from "../../admin/values.ts";
 
 /** The highest producer epoch, since a record batch stores it as an int16. */
 const producerEpochMax = 32_767;

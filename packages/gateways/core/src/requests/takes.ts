@@ -5,8 +5,8 @@ import type { JobAction } from "@varve/api";
 import type { JobLocation, RawJobs, TakenJob, TakeOptions } from "@varve/client";
 import { type Failure, throwIfFailed } from "@varve/model";
 import type { Session } from "@varve/security";
-import { actingClient } from "../acting-client.ts";
 import type { Gateway } from "../gateway.ts";
+import { actingClient } from "./acting-client.ts";
 
 type Worker = Pick<Session<unknown>, "principal" | "permissions" | "fetchQuota">;
 type TakeRequest = Pick<TakeOptions, "limit" | "waitMs" | "from"> & { readonly stopWaiting: AbortSignal };

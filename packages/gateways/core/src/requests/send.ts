@@ -12,13 +12,13 @@ import {
 import { ClusterError, failureOf } from "@varve/model";
 import type { Clock, TimeSlicer } from "@varve/runtime";
 import type { RateQuota } from "@varve/security";
-import type { ActingClient } from "../acting-client.ts";
 import type { ClusterView } from "../cluster-view.ts";
 import { awaitQuota } from "../fairness/quota-wait.ts";
 import { gatewayDeliveryMs } from "../limits.ts";
 import { ProducerSlot, recordFaults } from "../publishing/producer-slot.ts";
-import { lengthOf, producedBytes } from "./record-size.ts";
-import type { WriteAccess } from "./write-access.ts";
+import { lengthOf, producedBytes } from "../records/record-size.ts";
+import type { WriteAccess } from "../records/write-access.ts";
+import type { ActingClient } from "./acting-client.ts";
 import { WriteWindows } from "./write-windows.ts";
 
 export type Delivery = Receipt | DeliveryError;

@@ -2,11 +2,11 @@
 
 import { type Subject, uuidToText } from "@varve/model";
 import { allPermissions } from "@varve/security";
-import { locateWithin } from "../commands/log-ends.ts";
+import type { BusReader } from "../bus/bus-reader.ts";
+import type { BusCaller, BusSubscriber } from "../bus/contract.ts";
 import type { Gateway } from "../gateway.ts";
-import type { BusReader } from "./bus-reader.ts";
-import type { BusCaller, BusSubscriber } from "./contract.ts";
-import { prefixFilter } from "./subject-filter.ts";
+import { prefixFilter } from "../subjects/subject-filter.ts";
+import { locateWithin } from "./log-ends.ts";
 
 export interface Inbox {
   /** The inbox's reply address. The inbox receives the records whose keys start with it. */

@@ -3,8 +3,8 @@
 import type { AssignedTopic, MemberSettings, TopicPartitions } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import type { contract } from "@varve/proto";
-import { atLeast, bounded, fromTopicId, invalidRequest, toTopicId } from "../admin/values.ts";
-import { groupPartitionsMax, groupTopicsMax } from "../limits.ts";
+import { atLeast, bounded, fromTopicId, invalidRequest, toTopicId } from "../../admin/values.ts";
+import { groupPartitionsMax, groupTopicsMax } from "../../limits.ts";
 
 /**
  * Validates a group request's partitions.

@@ -4,15 +4,15 @@
 import { healthMethods, securityMethods } from "@varve/proto";
 import type { IncomingStream, StreamStatus } from "@varve/runtime";
 import type { Gate } from "@varve/security";
-import type { DeferredGateway } from "../server/deferred-gateway.ts";
-import { checkHealth, type Health, HealthWatch } from "../server/health.ts";
-import { isDataMethod, serveMethod } from "../server/methods.ts";
-import { UnaryCall } from "../server/serve-unary.ts";
-import type { GrpcServices, GrpcSession, ServedContext, ServedStream } from "../server/served-stream.ts";
-import type { StreamCounts } from "../server/stream-counts.ts";
+import { UnaryCall } from "../server-streams/serve-unary.ts";
+import type { GrpcServices, GrpcSession, ServedContext, ServedStream } from "../server-streams/served-stream.ts";
+import { LoginStream } from "../sessions/login-stream.ts";
+import { PendingStream } from "../sessions/pending-stream.ts";
 import { errorStatus, failedStatus } from "../wire/status.ts";
-import { LoginStream } from "./login-stream.ts";
-import { PendingStream } from "./pending-stream.ts";
+import type { DeferredGateway } from "./deferred-gateway.ts";
+import { checkHealth, type Health, HealthWatch } from "./health.ts";
+import { isDataMethod, serveMethod } from "./methods.ts";
+import type { StreamCounts } from "./stream-counts.ts";
 
 /** What a connection needs from its gRPC listener to admit streams. */
 export interface AdmissionHost {

@@ -14,8 +14,8 @@ import {
   type ScramMechanism,
   scramMechanisms,
 } from "@varve/model";
-import { invalidRequest } from "../admin/values.ts";
-import type * as wire from "../operations/value-types.gen.ts";
+import { invalidRequest } from "../../admin/values.ts";
+import type * as wire from "../value-types.gen.ts";
 
 const permissions = ["allow", "deny"] as const;
 const patternTypes = ["literal", "prefixed"] as const;

@@ -5,16 +5,16 @@ import { ClusterError, type Failure, failureOf, queueHeaders } from "@varve/mode
 import { RecordRules } from "@varve/record";
 import { TimeSlicer } from "@varve/runtime";
 import type { Session } from "@varve/security";
-import { actingClient } from "../acting-client.ts";
 import type { ClientLease } from "../client-pool.ts";
 import { holderOf } from "../fairness/fair-pool.ts";
 import type { Gateway } from "../gateway.ts";
 import type { KnownTopic } from "../options.ts";
-import type { GatewayRecord } from "./gateway-record.ts";
-import { RecordError } from "./record-error.ts";
+import type { GatewayRecord } from "../records/gateway-record.ts";
+import { RecordError } from "../records/record-error.ts";
+import { type TraceHeaders, withTrace } from "../records/trace-context.ts";
+import { WriteAccess } from "../records/write-access.ts";
+import { actingClient } from "./acting-client.ts";
 import { type Delivery, sendRecords } from "./send.ts";
-import { type TraceHeaders, withTrace } from "./trace-context.ts";
-import { WriteAccess } from "./write-access.ts";
 
 export type RecordWriter = Pick<Session<unknown>, "principal" | "permissions" | "produceQuota">;
 

@@ -3,9 +3,9 @@
 import type { Acknowledgement, JobAction, JobReport, OffsetRange } from "@varve/api";
 import { acknowledgementsMax, deadLetterCauseLengthMax, deadLetterStackLengthMax } from "@varve/model";
 import { type contract, jobActions } from "@varve/proto";
-import { atLeast, invalidRequest } from "../admin/values.ts";
-import { adminRequestBytesMax } from "../limits.ts";
-import type * as values from "../operations/value-types.gen.ts";
+import { atLeast, invalidRequest } from "../../admin/values.ts";
+import { adminRequestBytesMax } from "../../limits.ts";
+import type * as values from "../value-types.gen.ts";
 
 /** An upper bound for the encoded size of an acknowledge request without its acknowledgements. */
 const requestHeadBytes = 2_048;

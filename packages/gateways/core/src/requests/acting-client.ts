@@ -2,8 +2,8 @@
 
 import { internalTopicNames } from "@varve/model";
 import type { Principal } from "@varve/security";
-import type { ClientLease } from "./client-pool.ts";
-import type { Gateway } from "./gateway.ts";
+import type { ClientLease } from "../client-pool.ts";
+import type { Gateway } from "../gateway.ts";
 
 export interface ActingClient extends ClientLease {
   /**
