@@ -24,7 +24,7 @@ export interface BuiltChunk {
 }
 
 /** Adjacent record batches within one read response: the bytes [start, end) of `source`. */
-interface Run {
+interface AdjacentBatches {
   readonly source: Uint8Array;
   readonly start: number;
   end: number;
@@ -37,7 +37,7 @@ const joinCostBytes = 16_384;
 export class ChunkBuilder {
   /** The total size of the record batches that have been added to this backup object. */
   bytes = 0;
-  readonly #runs: Run[] = [];
+  readonly #runs: AdjacentBatches[] = [];
   /** The byte position of the most recently added batch in its source buffer. */
   #lastAt = 0;
 
@@ -90,7 +90,7 @@ export class ChunkBuilder {
  * Computes the CRC-32C of verified batches. For large batches, combines the CRCs in their headers
  * instead of reading every byte.
  */
-function checksumOf({ source, start, end, batchCount }: Run, compression: Compression): number {
+function checksumOf({ source, start, end, batchCount }: AdjacentBatches, compression: Compression): number {
   if (end - start < batchCount * joinCostBytes) return crc32c(source, start, end, compression) >>> 0;
   let checksum = 0;
   for (let at = start; at < end; at += batchSize(source, at)) {

@@ -10,7 +10,7 @@ import { memoryOf } from "./merge-input.ts";
 /** The most bytes that a replay collects of one flow. The SDK writes a flow of at most 1 MB. */
 const runBytesMax = 4 * 1024 * 1024;
 
-interface Run {
+interface OpenRun {
   readonly jobs: { readonly record: ConsumerRecord; readonly node: FlowNode }[];
   bytes: number;
 }
@@ -23,7 +23,7 @@ export interface EndedRun {
 
 export class FlowRuns {
   /** By source partition, the jobs collected so far of its current flow. */
-  readonly #runs = new Map<number, Run>();
+  readonly #runs = new Map<number, OpenRun>();
 
   /** The offset of the first collected job of the partition's current flow, if there is one. */
   startOf(partition: number): number | undefined {

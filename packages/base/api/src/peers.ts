@@ -127,7 +127,7 @@ export interface NodeDetails {
 }
 
 /** A group's lag, or a queue's depth, in one topic. */
-export interface Backlog {
+export interface SampledBacklog {
   readonly groupId: string;
   readonly topicName: string;
   readonly size: number;
@@ -211,8 +211,8 @@ export interface BrokerSample {
   readonly failedJobs: number;
   /** The number of dead-lettered jobs, including those that were dropped for lack of a dead-letter topic. */
   readonly deadLetteredJobs: number;
-  readonly groupLags: readonly Backlog[];
-  readonly queueDepths: readonly Backlog[];
+  readonly groupLags: readonly SampledBacklog[];
+  readonly queueDepths: readonly SampledBacklog[];
 }
 
 /** Calls that any node serves. A node that predates feature levels rejects them with UNSUPPORTED_VERSION. */

@@ -16,7 +16,7 @@ export type Turn = () => Promise<void>;
 export const quiet = "quiet";
 
 /** An event's callback. Microtasks are drained afterwards unless it returns `quiet`. */
-export type Run = () => unknown;
+export type EventCallback = () => unknown;
 
 /** An event that has not run yet. */
 export interface ScheduledEvent {
@@ -29,10 +29,10 @@ class Event implements ScheduledEvent {
   readonly timeMs: number;
   readonly tie: number;
   readonly sequence: number;
-  run: Run | undefined;
+  run: EventCallback | undefined;
   readonly #onCancelled: () => void;
 
-  constructor(timeMs: number, tie: number, sequence: number, run: Run, onCancelled: () => void) {
+  constructor(timeMs: number, tie: number, sequence: number, run: EventCallback, onCancelled: () => void) {
     this.timeMs = timeMs;
     this.tie = tie;
     this.sequence = sequence;
@@ -83,12 +83,12 @@ export class Scheduler {
   }
 
   /** Schedules an event. Simultaneous events run in seeded random order. */
-  after(delayMs: number, run: Run): ScheduledEvent {
+  after(delayMs: number, run: EventCallback): ScheduledEvent {
     return this.#schedule(this.#nowMs + Math.max(0, delayMs), this.#ties.u32() + 1, run);
   }
 
   /** Like `after`, but simultaneous events run in FIFO order, ahead of those from `after`. */
-  afterInOrder(delayMs: number, run: Run): ScheduledEvent {
+  afterInOrder(delayMs: number, run: EventCallback): ScheduledEvent {
     return this.#schedule(this.#nowMs + Math.max(0, delayMs), 0, run);
   }
 
@@ -125,14 +125,14 @@ export class Scheduler {
     this.#removeFirst();
     this.#nowMs = event.timeMs;
     this.#stepped++;
-    const run = event.run as Run;
+    const run = event.run as EventCallback;
     event.run = undefined;
     this.#wasQuiet = false;
     this.#wasQuiet = run() === quiet;
     return true;
   }
 
-  #schedule(timeMs: number, tie: number, run: Run): Event {
+  #schedule(timeMs: number, tie: number, run: EventCallback): Event {
     const event = new Event(timeMs, tie, this.#sequence++, run, this.#onCancelled);
     const heap = this.#heap;
     let at = heap.length;

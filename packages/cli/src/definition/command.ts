@@ -41,7 +41,7 @@ export interface Invocation<F extends FlagTable> {
 }
 
 /** The implementation of a CLI command. It resolves with the exit code. */
-export type Run<F extends FlagTable> = (invocation: Invocation<F>) => Promise<number>;
+export type CommandHandler<F extends FlagTable> = (invocation: Invocation<F>) => Promise<number>;
 
 export interface Command {
   /** The words that name the command, such as `topic` and `create`. */
@@ -54,7 +54,7 @@ export interface Command {
   readonly shared: readonly string[];
   /** An example command line for the help, without the leading `varve `. */
   readonly example: string;
-  readonly load: () => Promise<Run<FlagTable>>;
+  readonly load: () => Promise<CommandHandler<FlagTable>>;
 }
 
 interface Definition<F extends FlagTable> extends Omit<Command, "flags" | "load" | "arguments" | "path" | "shared"> {
@@ -63,7 +63,7 @@ interface Definition<F extends FlagTable> extends Omit<Command, "flags" | "load"
   readonly arguments?: readonly Argument[];
   readonly flags: F;
   readonly shared?: readonly string[];
-  readonly load: () => Promise<{ readonly run: Run<F> }>;
+  readonly load: () => Promise<{ readonly run: CommandHandler<F> }>;
 }
 
 /** Defines a command, type-checking its flags against its implementation. */
@@ -79,7 +79,7 @@ export function command<F extends FlagTable>({
     path: path.split(" ") as [string, ...string[]],
     arguments: args,
     shared,
-    load: async () => (await load()).run as unknown as Run<FlagTable>,
+    load: async () => (await load()).run as unknown as CommandHandler<FlagTable>,
   };
 }
 

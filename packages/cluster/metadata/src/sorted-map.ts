@@ -9,7 +9,7 @@ import { countWhile, runAtOnce, type Steps } from "@varve/model";
  */
 const runLengthMax = 128;
 
-interface Run<K, V> {
+interface SortedRun<K, V> {
   readonly keys: readonly K[];
   readonly values: readonly V[];
 }
@@ -27,9 +27,9 @@ export type Change<K, V> =
 export class SortedMap<K extends string | number, V> {
   readonly size: number;
   /** The map's entries, divided into sorted chunks (runs). No run is empty, and keys ascend within and across them. */
-  private readonly runs: readonly Run<K, V>[];
+  private readonly runs: readonly SortedRun<K, V>[];
 
-  private constructor(size: number, runs: readonly Run<K, V>[]) {
+  private constructor(size: number, runs: readonly SortedRun<K, V>[]) {
     this.size = size;
     this.runs = runs;
   }
@@ -113,7 +113,7 @@ export class SortedMap<K extends string | number, V> {
    * over time slices.
    */
   *withValuesInSteps(change: (value: V) => V | undefined): Steps<SortedMap<K, V>> {
-    const runs: Run<K, V>[] = [];
+    const runs: SortedRun<K, V>[] = [];
     let size = 0;
     for (const run of this.runs) {
       const changed = changedRun(run, change);
@@ -176,7 +176,7 @@ export class SortedMap<K extends string | number, V> {
   }
 }
 
-function changedRun<K, V>(run: Run<K, V>, change: (value: V) => V | undefined): Run<K, V> {
+function changedRun<K, V>(run: SortedRun<K, V>, change: (value: V) => V | undefined): SortedRun<K, V> {
   const changed = run.values.map(change);
   if (changed.every((value, at) => value === run.values[at])) return run;
   const isKept = (_: unknown, at: number) => changed[at] !== undefined;
@@ -186,11 +186,11 @@ function changedRun<K, V>(run: Run<K, V>, change: (value: V) => V | undefined): 
 /** An iterator over a sorted map's entries that can also skip a whole chunk (run) of them. */
 class Cursor<K, V> {
   at = 0;
-  run: Run<K, V> | undefined;
+  run: SortedRun<K, V> | undefined;
   private index = 0;
-  private readonly runs: readonly Run<K, V>[];
+  private readonly runs: readonly SortedRun<K, V>[];
 
-  constructor(runs: readonly Run<K, V>[]) {
+  constructor(runs: readonly SortedRun<K, V>[]) {
     this.runs = runs;
     this.run = runs[0];
   }
@@ -216,7 +216,7 @@ class Cursor<K, V> {
 }
 
 /** The index of the last sorted chunk (run) whose first key is not above `key`; -1 if there is none. */
-function runOf<K, V>(runs: readonly Run<K, V>[], key: K): number {
+function runOf<K, V>(runs: readonly SortedRun<K, V>[], key: K): number {
   return countWhile(runs, ({ keys }) => keys[0]! <= key) - 1;
 }
 

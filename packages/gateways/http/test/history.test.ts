@@ -1,6 +1,6 @@
 // The ring of samples behind the charts: rates across restarts and outages, and its bounds.
 
-import type { Backlog, BrokerSample } from "@varve/api";
+import type { BrokerSample, SampledBacklog } from "@varve/api";
 import { ClusterError } from "@varve/model";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { History } from "../src/monitoring/history.ts";
@@ -20,8 +20,8 @@ function historyOf(readings: readonly Record<number, BrokerSample | undefined>[]
 }
 
 const produced = (history: History) => history.rates().map(({ rates }) => rates.producedRecords);
-const lag = (groupId: string, topicName: string, size: number): Backlog => ({ groupId, topicName, size });
-const lagging = (...groupLags: Backlog[]) => sample(0, 0, { groupLags });
+const lag = (groupId: string, topicName: string, size: number): SampledBacklog => ({ groupId, topicName, size });
+const lagging = (...groupLags: SampledBacklog[]) => sample(0, 0, { groupLags });
 const lags = (history: History, groupId: string, isVisible = (_: string) => true) =>
   history.backlog("groupLags", groupId, isVisible).map(({ size }) => size);
 
@@ -111,7 +111,7 @@ test("at the limit, a group with lag replaces one that has had none, and no othe
 });
 
 test("a queue's deliveries sum its topics, and are unknown while a broker reports none", () => {
-  const queues = (...queueDepths: Backlog[]) => ({ 1: sample(1, 0, { queueDepths }) });
+  const queues = (...queueDepths: SampledBacklog[]) => ({ 1: sample(1, 0, { queueDepths }) });
   const busy = (topic: string, acceptedRate: number) => ({ ...lag("mail", topic, 0), acceptedRate, failedRate: 0.1 });
   const history = historyOf([queues(lag("mail", "a", 0)), queues(busy("a", 2.5), busy("b", 4)), { 1: undefined }]);
   expect(history.deliveries("acceptedRate", "mail", () => true)).toEqual([null, 6.5, null]);

@@ -22,8 +22,8 @@ import { type ClientOptions, defaultOptions, encodeInfo, type Handshake, parseCo
 import { connectLineBytesMax, controlLineBytesMax, pingsOutstandingMax } from "./limits.ts";
 import { type Headers, originHeader, parseHeaders } from "./mapping.ts";
 import type { NatsNode } from "./node.ts";
+import { type ClientMessage, OperationRun } from "./operation-run.ts";
 import type { Pinged } from "./pinger.ts";
-import { type ClientMessage, Run } from "./run.ts";
 import { filterOf, isExpressible, isLiteral } from "./subjects.ts";
 import { Subscriber } from "./subscriber.ts";
 import type { Subscription } from "./subscription.ts";
@@ -49,7 +49,7 @@ export class NatsSession implements ConnectionHandler, SequenceOwner<Publication
   #origin: readonly [string, string] | undefined;
   #subscriber: Subscriber | undefined;
   /** The pipelined commands that are collected to run together, until they start. */
-  #run: Run | undefined;
+  #run: OperationRun | undefined;
   /** Whether this node has ended the connection, so that the messages of a waiting batch must not be stored. */
   #hasFailed = false;
   /** Whether other nodes may not know of a change to the subscriptions yet. PONG waits until they do. */
@@ -274,7 +274,7 @@ export class NatsSession implements ConnectionHandler, SequenceOwner<Publication
     return subscription !== undefined && subscription.delivered >= messagesMax ? subscription : undefined;
   }
 
-  #extendsRun(run: Run, operation: Operation): boolean {
+  #extendsRun(run: OperationRun, operation: Operation): boolean {
     if (operation.kind === "connect" || !run.admit(this.#parser.frameBytes)) return false;
     if (operation.kind === "sub") {
       const { sid, subject } = operation;
@@ -285,7 +285,7 @@ export class NatsSession implements ConnectionHandler, SequenceOwner<Publication
   }
 
   #addToRun(change: "starting" | "ending", subscription: Subscription): void {
-    this.#run ??= new Run();
+    this.#run ??= new OperationRun();
     this.#run[change].add(subscription);
     this.#acknowledge();
   }
@@ -317,7 +317,7 @@ export class NatsSession implements ConnectionHandler, SequenceOwner<Publication
     });
   }
 
-  async #applyChanges({ starting, ending, hasPing }: Run): Promise<void> {
+  async #applyChanges({ starting, ending, hasPing }: OperationRun): Promise<void> {
     const { interest } = this.#node;
     // Starting first leaves no gap when one subscription replaces another.
     if (starting.size > 0) await this.#subscriber!.start([...starting]);

@@ -4,9 +4,9 @@
 import { runBytesMax, type StartingSubscriptions, type SubjectFilter, subscriptionRunMax } from "@varve/gateway";
 import { FrameError } from "@varve/listener";
 import { CommandParser } from "./codec.ts";
+import { changeOf, type Step } from "./command-run.ts";
 import { ReplyError } from "./errors.ts";
 import { filterOfKey, interestKeyOf } from "./mapping.ts";
-import { changeOf, type Step } from "./run.ts";
 
 export class EarlySubscriptions {
   readonly #starting: StartingSubscriptions;

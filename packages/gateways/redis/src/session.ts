@@ -15,6 +15,7 @@ import {
   type Reply,
   type RespVersion,
 } from "./codec.ts";
+import { type Change, CommandRun, changeOf } from "./command-run.ts";
 import { acceptsCount, type CommandSpec, commandTable } from "./command-table.ts";
 import { EarlySubscriptions } from "./early-subscriptions.ts";
 import { arityError, errorTexts, failureText, ReplyError, subscribedError, unknownCommand } from "./errors.ts";
@@ -23,7 +24,6 @@ import { Login, type LoginClient } from "./login.ts";
 import { checkChannelSize, type Publication, shardHeaders } from "./mapping.ts";
 import type { RedisNode } from "./node.ts";
 import * as queries from "./queries.ts";
-import { type Change, changeOf, Run } from "./run.ts";
 import { Subscriber } from "./subscriber.ts";
 import { Transaction } from "./transaction.ts";
 
@@ -45,7 +45,7 @@ export class RedisSession implements ConnectionHandler, SequenceOwner<Publicatio
   /** The replies of a running EXEC. They leave together, so that no message comes between them. */
   #execReplies: Uint8Array[] | undefined;
   /** The pipelined commands that are collected to run together, until they start. */
-  #run: Run | undefined;
+  #run: CommandRun | undefined;
   readonly #early: EarlySubscriptions;
   /** Whether input waits for a batch of commands or the implicit login. */
   #isPreparing = false;
@@ -304,7 +304,7 @@ export class RedisSession implements ConnectionHandler, SequenceOwner<Publicatio
   }
 
   #beginRun(change: Change): void {
-    this.#run = new Run();
+    this.#run = new CommandRun();
     this.#run.addChange(change, this.#parser.frameBytes);
   }
 
@@ -313,7 +313,7 @@ export class RedisSession implements ConnectionHandler, SequenceOwner<Publicatio
    * @returns false if it must be passed again later.
    * @throws {ReplyError}
    */
-  #extendRun(run: Run, spec: CommandSpec | undefined, command: CommandParser): boolean {
+  #extendRun(run: CommandRun, spec: CommandSpec | undefined, command: CommandParser): boolean {
     if (spec === undefined || !acceptsCount(spec, command.length)) return false;
     if (spec.name.endsWith("subscribe")) return run.addChange(changeOf(spec.name, command), command.frameBytes);
     // In RESP2, the run's outcome decides whether the client may publish.

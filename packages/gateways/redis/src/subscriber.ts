@@ -4,6 +4,7 @@ import { type BusMessage, type BusSubscriber, type CommandSequence, Subscription
 import { failureOf, type Subject } from "@varve/model";
 import { forEachInSlices } from "@varve/runtime";
 import { encodeError, encodeReply } from "./codec.ts";
+import type { Change, Step } from "./command-run.ts";
 import { failureText, ReplyError } from "./errors.ts";
 import {
   encodeTail,
@@ -17,7 +18,6 @@ import {
 } from "./mapping.ts";
 import type { RedisNode } from "./node.ts";
 import type { ClientState } from "./queries.ts";
-import type { Change, Step } from "./run.ts";
 
 export class Subscriber implements BusSubscriber<Subscription> {
   readonly #node: RedisNode;

@@ -7,7 +7,7 @@ import { type MarkedMethod, markedMethodsOf } from "./decorators.ts";
 import { rejectEnhancers } from "./handler-checks.ts";
 import { invalid } from "./options.ts";
 import { waitingForTopics } from "./retries.ts";
-import type { Run, Shutdown } from "./shutdown.ts";
+import type { RunningWorker, Shutdown } from "./shutdown.ts";
 
 /** A queue worker, a consumer group member or a sink that the NestJS module has yet to start. */
 export interface WorkerPlan {
@@ -15,7 +15,7 @@ export interface WorkerPlan {
   readonly name: string;
   /** The instances or prototypes that have its handlers. */
   readonly sources: readonly object[];
-  start(varve: Varve, overrides: object | undefined): Run;
+  start(varve: Varve, overrides: object | undefined): RunningWorker;
 }
 
 type Handler = MarkedMethod & {

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Logger } from "@nestjs/common";
 import { ClusterError } from "@varve/client";
 import { errorText } from "@varve/runtime";
-import type { Run } from "./shutdown.ts";
+import type { RunningWorker } from "./shutdown.ts";
 
 const backoffMsMin = 100;
 const backoffMsMax = 2_000;
@@ -38,10 +38,10 @@ export async function retry(
 }
 
 /** Starts a group's member, and starts it again for as long as one of its topics is missing. */
-export function waitingForTopics(group: string, start: () => Run): Run {
+export function waitingForTopics(group: string, start: () => RunningWorker): RunningWorker {
   const closing = new AbortController();
   // The first start is synchronous, so that invalid options fail the bootstrap.
-  let member: Run | undefined = start();
+  let member: RunningWorker | undefined = start();
   const attempt = () => {
     member ??= start();
     return member.finally(() => {

@@ -4,7 +4,7 @@
 import { Logger } from "@nestjs/common";
 import { ClusterError, type Varve } from "@varve/client";
 
-export type Run = Promise<void> & { close(): void };
+export type RunningWorker = Promise<void> & { close(): void };
 
 /** How long a shutdown waits before each check of whether the cluster is down. A healthy shutdown is over by then. */
 const checkIntervalMs = 250;
@@ -39,7 +39,7 @@ export class Shutdown {
    * Stops the workers and waits for them, unless no handler is running and no broker responds.
    * Logs the error of each worker that fails, also after the wait has ended.
    */
-  async stopWorkers(runs: readonly Run[]): Promise<void> {
+  async stopWorkers(runs: readonly RunningWorker[]): Promise<void> {
     for (const run of runs) run.close();
     const log = new Logger("Varve");
     const ended = Promise.all(runs.map((run) => run.catch((error: unknown) => log.error(error))));

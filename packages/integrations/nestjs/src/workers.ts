@@ -7,7 +7,7 @@ import { Varve } from "@varve/client";
 import { warnOfUnserved } from "./handler-checks.ts";
 import { planWorkers } from "./handlers.ts";
 import { invalid, optionsToken, type VarveModuleOptions } from "./options.ts";
-import { type Run, Shutdown } from "./shutdown.ts";
+import { type RunningWorker, Shutdown } from "./shutdown.ts";
 import { WorkerFailures } from "./worker-failures.ts";
 
 export class VarveWorkersModule {}
@@ -31,9 +31,9 @@ function createWorkers(
 ) {
   placeModule(modules, VarveWorkersModule, -1);
   const { database, workers = true, workerOptions = {} } = options;
-  const runs = new Set<Run>();
+  const runs = new Set<RunningWorker>();
   let endWarnings: (() => void) | undefined;
-  const watch = (name: string, run: Run) => {
+  const watch = (name: string, run: RunningWorker) => {
     runs.add(run);
     void run.catch((error: unknown) => (runs.delete(run) ? failures.report(name, error) : undefined));
   };

@@ -1,6 +1,6 @@
 // Reports this node's version, disk and counters to the nodes that serve the HTTP API.
 
-import { type Backlog, type NodeApi, type PeerIdentity, sampledBacklogsMax } from "@varve/api";
+import { type NodeApi, type PeerIdentity, type SampledBacklog, sampledBacklogsMax } from "@varve/api";
 import type { Broker } from "@varve/broker";
 import { ClusterError } from "@varve/model";
 import { DiskError, type GaugeSeries, type Ports } from "@varve/runtime";
@@ -66,7 +66,7 @@ export function nodeFigures(
   };
 }
 
-function largest(series: readonly GaugeSeries<"group" | "topic">[]): readonly Backlog[] {
+function largest(series: readonly GaugeSeries<"group" | "topic">[]): readonly SampledBacklog[] {
   return series
     .slice(0, sampledBacklogsMax)
     .map(({ labels, value }) => ({ groupId: labels.group, topicName: labels.topic, size: value }));

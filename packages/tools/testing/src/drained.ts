@@ -1,8 +1,8 @@
 // Waits until queues and consumer groups have nothing left to do.
 
 import { ClusterError, type Varve } from "@varve/client";
-import { type Backlog, backlogOf } from "./backlog.ts";
 import { realTimers } from "./real-timers.ts";
+import { type RemainingWork, remainingWorkOf } from "./remaining-work.ts";
 
 export interface DrainOptions {
   /** How long to wait for the groups to drain, in the cluster's time. Default 30,000. */
@@ -96,13 +96,13 @@ async function look(
   ignoreDelayed: boolean,
   time: DrainTime,
   deadlineMs: number,
-): Promise<Backlog[]> {
+): Promise<RemainingWork[]> {
   const controller = new AbortController();
   const timer = time.setTimer(Math.min(timerMsMax, Math.max(lookMsMin, deadlineMs - time.now())), () =>
     controller.abort(),
   );
   const read = (name: string) =>
-    backlogOf(varve, name, ignoreDelayed, controller.signal).catch((error: unknown): Backlog => {
+    remainingWorkOf(varve, name, ignoreDelayed, controller.signal).catch((error: unknown): RemainingWork => {
       if (controller.signal.aborted) return { left: [`${name}: the cluster does not respond`], progress: "" };
       if (!(error instanceof ClusterError && error.retriable)) throw error;
       return { left: [`${name}: ${error.message}`], progress: "" };
@@ -114,7 +114,7 @@ async function look(
   }
 }
 
-function timeoutError(names: readonly string[], timeoutMs: number, busy: readonly Backlog[]): Error {
+function timeoutError(names: readonly string[], timeoutMs: number, busy: readonly RemainingWork[]): Error {
   const lines = busy.length === 0 ? ["new records keep arriving"] : busy.flatMap(({ left }) => left);
   const more = lines.length > shownLinesMax ? [`and ${lines.length - shownLinesMax} more`] : [];
   const left = [...lines.slice(0, shownLinesMax), ...more].map((line) => `\n  ${line}`).join("");

@@ -3,7 +3,7 @@
 import { fetchMethod } from "@varve/proto";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { RunPacker, RunUnpacker, repeatableEntries, repeatableResults } from "../src/fetch/runs.ts";
+import { RunPacker, RunUnpacker, repeatableEntries, repeatableResults } from "../src/fetch/repeated-runs.ts";
 import { ServedRuns } from "../src/fetch/served-runs.ts";
 import { fetchRunStreamsMax } from "../src/limits.ts";
 import { callerOf, fetchWith } from "./callers.ts";

@@ -3,7 +3,7 @@
 import { invalidSelector } from "./tokens.ts";
 
 /** The part of a LIKE pattern between two `%`, as UTF-16 code units. Undefined stands for the wildcard `_`. */
-type Run = (string | undefined)[];
+type LikeSegment = (string | undefined)[];
 
 /**
  * The longest part of a LIKE pattern between two `%` that may contain `_`. The shift-and search needs one bit per
@@ -12,7 +12,7 @@ type Run = (string | undefined)[];
 const wildRunLengthMax = 31;
 
 export function compileLike(pattern: string, escapeCharacter: string | undefined): (text: string) => boolean {
-  const [first, ...middle] = runsOf(pattern, escapeCharacter) as [Run, ...Run[]];
+  const [first, ...middle] = runsOf(pattern, escapeCharacter) as [LikeSegment, ...LikeSegment[]];
   const last = middle.pop();
   if (last === undefined) return (text) => text.length === first.length && isAt(first, text, 0);
   const searches = middle.map(searchOf);
@@ -28,8 +28,8 @@ export function compileLike(pattern: string, escapeCharacter: string | undefined
   };
 }
 
-function runsOf(pattern: string, escapeCharacter: string | undefined): Run[] {
-  const runs: Run[] = [[]];
+function runsOf(pattern: string, escapeCharacter: string | undefined): LikeSegment[] {
+  const runs: LikeSegment[] = [[]];
   for (let at = 0; at < pattern.length; at += 1) {
     const character = pattern[at]!;
     if (character === escapeCharacter) {
@@ -41,7 +41,7 @@ function runsOf(pattern: string, escapeCharacter: string | undefined): Run[] {
   return runs;
 }
 
-function isAt(run: Run, text: string, start: number): boolean {
+function isAt(run: LikeSegment, text: string, start: number): boolean {
   return run.every((character, at) => character === undefined || character === text[start + at]);
 }
 
@@ -49,7 +49,7 @@ function isAt(run: Run, text: string, start: number): boolean {
  * Compiles a search for one part of a LIKE pattern. The search returns where the first match at or after `start`
  * ends, or Infinity.
  */
-function searchOf(run: Run): (text: string, start: number) => number {
+function searchOf(run: LikeSegment): (text: string, start: number) => number {
   if (!run.includes(undefined)) {
     const literal = run.join("");
     return (text, start) => {

@@ -1,8 +1,8 @@
 // Derives each queue's deliveries per second from the totals of the queue monitor's last polls.
 
-import type { Backlog } from "@varve/api";
+import type { SampledBacklog } from "@varve/api";
 
-export type QueueRates = Pick<Backlog, "acceptedRate" | "failedRate">;
+export type QueueRates = Pick<SampledBacklog, "acceptedRate" | "failedRate">;
 
 /** The accepted and failed deliveries of a queue in one topic so far. They are NaN if a partition is unknown. */
 export interface DeliveryTotals {

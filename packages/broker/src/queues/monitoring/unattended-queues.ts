@@ -16,7 +16,7 @@ const deadLetterName = /dl[qx](?![a-z])|dead[._-]?letter/i;
 /** Matches the names of the queues that keep messages for subscribers while those are offline. */
 const sessionName = /^mqtt\.|stomp-subscription/;
 
-interface Backlog {
+interface UnattendedBacklog {
   readonly groupId: string;
   readonly topicName: string;
   readonly readyJobs: number;
@@ -27,8 +27,8 @@ interface Backlog {
 export class UnattendedQueues {
   readonly #context: Pick<BrokerContext, "clock" | "metadata">;
   /** The backlogs without workers that the last complete poll of all queues found, by topic and group. */
-  #current = new Map<string, Backlog>();
-  #next = new Map<string, Backlog>();
+  #current = new Map<string, UnattendedBacklog>();
+  #next = new Map<string, UnattendedBacklog>();
 
   constructor(context: Pick<BrokerContext, "clock" | "metadata">) {
     this.#context = context;
@@ -88,7 +88,7 @@ export class UnattendedQueues {
   }
 
   /** The backlogs that have lacked a worker for long enough to be reported, largest first. */
-  #overdue(): Backlog[] {
+  #overdue(): UnattendedBacklog[] {
     const latestMs = this.#context.clock.monotonicMs() - unattendedMsMin;
     return [...this.#current.values()]
       .filter(({ sinceMs }) => sinceMs <= latestMs)

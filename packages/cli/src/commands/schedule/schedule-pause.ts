@@ -1,7 +1,7 @@
 // `varve schedule pause`: pauses a schedule.
 
-import type { Run } from "../../definition/command.ts";
+import type { CommandHandler } from "../../definition/command.ts";
 import type { ScheduleFlags } from "./flags.ts";
 import { setPaused } from "./set-paused.ts";
 
-export const run: Run<ScheduleFlags> = (invocation) => setPaused(invocation, "pause");
+export const run: CommandHandler<ScheduleFlags> = (invocation) => setPaused(invocation, "pause");

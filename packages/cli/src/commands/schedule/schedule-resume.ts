@@ -1,7 +1,7 @@
 // `varve schedule resume`: resumes a schedule.
 
-import type { Run } from "../../definition/command.ts";
+import type { CommandHandler } from "../../definition/command.ts";
 import type { ScheduleFlags } from "./flags.ts";
 import { setPaused } from "./set-paused.ts";
 
-export const run: Run<ScheduleFlags> = (invocation) => setPaused(invocation, "resume");
+export const run: CommandHandler<ScheduleFlags> = (invocation) => setPaused(invocation, "resume");

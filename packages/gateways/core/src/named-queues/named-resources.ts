@@ -4,7 +4,7 @@ import type { CatalogApi, CatalogTable } from "@varve/api";
 import type { BusCaller } from "../bus/contract.ts";
 import { hasAccess, requireAccess } from "./access.ts";
 import { audited } from "./audit.ts";
-import { Backlog } from "./backlog.ts";
+import { BacklogAdmin } from "./backlog-admin.ts";
 import type { NamedAccess, NamedRegistry, NamedResources, WantedNames } from "./contract.ts";
 import { Entries } from "./entries.ts";
 import { EntryNames } from "./entry-names.ts";
@@ -41,7 +41,7 @@ function namedRegistry<Attributes>(
     await pulls.restoreGroup(queue, signal);
     const varve = await host.gateway.node.client();
     await varve.raw.jobs.awaitTopic(queue.topic, pinOf(host, queue), signal);
-    return new Backlog(varve, queue, ownerOf(host, queue), partitionCount, signal);
+    return new BacklogAdmin(varve, queue, ownerOf(host, queue), partitionCount, signal);
   }
 
   async function changeBacklog<Result>(
@@ -49,7 +49,7 @@ function namedRegistry<Attributes>(
     verb: "purge" | "reset",
     queue: Named<unknown>,
     signal: AbortSignal,
-    change: (backlog: Backlog) => Promise<Result>,
+    change: (backlog: BacklogAdmin) => Promise<Result>,
   ): Promise<Result> {
     const backlog = await backlogOf(caller, "read", queue, signal);
     return audited(host, caller, { verb, name: queue.name, entry: storedOf(queue) }, change(backlog));

@@ -11,7 +11,7 @@ export const globRunLengthMax = 32;
 /** The part of a glob that matches one byte: a literal character, or a character class as a set of 256 bits. */
 type Token = string | Uint8Array;
 /** The part of a glob between two `*`. It is a string if it is all literal. */
-type Run = string | readonly Token[];
+type GlobSegment = string | readonly Token[];
 
 export interface Glob {
   /** The literal prefix that every subject matching the pattern starts with. */
@@ -28,7 +28,7 @@ const anyByte: Token = new Uint8Array(32).fill(0xff);
 /** Compiles a Redis glob pattern. Undefined if matching could take more than `globRunLengthMax` steps per byte. */
 export function compileGlob(pattern: Subject): Glob | undefined {
   const tokens = tokenize(pattern);
-  const runs = tokens.map((run): Run => (run.every((token) => typeof token === "string") ? run.join("") : run));
+  const runs = tokens.map((run): GlobSegment => (run.every((token) => typeof token === "string") ? run.join("") : run));
   const first = runs[0]!;
   const last = runs.at(-1)!;
   const inner = runs.slice(1, -1).filter((run) => run.length > 0);
@@ -93,7 +93,7 @@ function readClass(pattern: Subject, start: number, run: Token[]): number {
   return at;
 }
 
-function isRunAt(run: Run, subject: Subject, at: number): boolean {
+function isRunAt(run: GlobSegment, subject: Subject, at: number): boolean {
   if (typeof run === "string") return subject.startsWith(run, at);
   for (let index = 0; index < run.length; index += 1) if (!accepts(run[index]!, subject[at + index]!)) return false;
   return true;
@@ -105,7 +105,7 @@ function accepts(token: Token, character: string): boolean {
   return (token[byte >> 3]! & (1 << (byte & 7))) !== 0;
 }
 
-function findRun(run: Run, subject: Subject, from: number): number {
+function findRun(run: GlobSegment, subject: Subject, from: number): number {
   if (typeof run === "string") return subject.indexOf(run, from);
   for (let at = from; at + run.length <= subject.length; at += 1) if (isRunAt(run, subject, at)) return at;
   return -1;

@@ -1,7 +1,7 @@
 // The last hour of the cluster's rates and of its backlogs, in bounded memory. What is unknown is
 // null, since a partial sum would look like a drop.
 
-import type { Backlog, BrokerSample } from "@varve/api";
+import type { BrokerSample, SampledBacklog } from "@varve/api";
 import type { NodeId } from "@varve/model";
 import { type Rates, rateNames } from "@varve/rest-api";
 import { historyBacklogsMax, historySamplesMax } from "./limits.ts";
@@ -11,7 +11,7 @@ export type Reading = ReadonlyMap<NodeId, BrokerSample | undefined>;
 export type BacklogKind = "groupLags" | "queueDepths";
 type DeliveryRate = "acceptedRate" | "failedRate";
 
-interface Series extends Pick<Backlog, "groupId" | "topicName"> {
+interface Series extends Pick<SampledBacklog, "groupId" | "topicName"> {
   readonly kind: BacklogKind;
   /** The backlog's sizes, as a ring buffer indexed by sample number. NaN where unknown. */
   readonly sizes: Float64Array;

@@ -28,7 +28,7 @@ import type { AppContext } from "../context.ts";
 import { HttpError, problemOf } from "../problem.ts";
 import { rethrowAsProblem } from "./selection.ts";
 
-export interface Run {
+export interface HostedReplay {
   readonly id: string;
   /** The user, as logged in at the latest start or resume. */
   owner: Principal;
@@ -56,12 +56,12 @@ interface Execution {
   readonly abort: AbortController;
 }
 
-export function canResume({ state, held }: Run): boolean {
+export function canResume({ state, held }: HostedReplay): boolean {
   return (state === "cancelled" || state === "failed") && held.isInDoubt === false;
 }
 
 /** The advice that differs once a replay has begun, since its range is fixed by then. */
-function adviceAfterStart({ plan, held }: Run) {
+function adviceAfterStart({ plan, held }: HostedReplay) {
   if (plan === undefined) return {};
   if (held.isInDoubt === false) return { expired: "To continue without these records, resume with skipExpired." };
   return { expired: "Start a new replay with a later start, or one that skips deleted records." };
@@ -75,9 +75,9 @@ const cancellation = new ClusterError("INVALID_REQUEST", "the replay was cancell
 export class ReplayRuns {
   readonly #context: AppContext;
   /** The running and remembered replays, oldest first. */
-  readonly #runs = new Set<Run>();
+  readonly #runs = new Set<HostedReplay>();
   /** The running replays, each with a promise of its end, which never rejects. */
-  readonly #running = new Map<Run, Execution & { readonly ending: Promise<void> }>();
+  readonly #running = new Map<HostedReplay, Execution & { readonly ending: Promise<void> }>();
 
   constructor(context: AppContext) {
     this.#context = context;
@@ -95,7 +95,7 @@ export class ReplayRuns {
    * Returns the user's running and remembered replays, newest first. A new user with the name of a removed one has
    * none.
    */
-  of({ user, userId }: Principal): readonly Run[] {
+  of({ user, userId }: Principal): readonly HostedReplay[] {
     return [...this.#runs]
       .filter(({ owner, plan }) => plan !== undefined && owner.user === user && owner.userId === userId)
       .reverse();
@@ -105,7 +105,7 @@ export class ReplayRuns {
    * Starts a replay. Resolves once its range is known, before the first write.
    * @throws what keeps it from starting.
    */
-  async start(caller: Caller, spec: ReplaySpec, request: ReplayRequest): Promise<Run> {
+  async start(caller: Caller, spec: ReplaySpec, request: ReplayRequest): Promise<HostedReplay> {
     const { clock, entropy } = this.#context.gateway.ports;
     const { principal: owner, holder } = caller;
     const [id, startedMs] = [uuidToText(entropy.bytes(16)), Math.floor(clock.wallMs())];
@@ -113,7 +113,7 @@ export class ReplayRuns {
   }
 
   /** Continues a replay after its last written record. Resolves and throws like `start`. */
-  async resume(caller: Caller, run: Run, skipExpired: boolean | undefined): Promise<Run> {
+  async resume(caller: Caller, run: HostedReplay, skipExpired: boolean | undefined): Promise<HostedReplay> {
     if (canResume(run)) return this.#launch(caller, run, skipExpired);
     throw new HttpError(409, "INVALID_REQUEST", `this replay is ${run.state}, and cannot be resumed`, {
       advice: "A diff shows what the target has.",
@@ -121,7 +121,7 @@ export class ReplayRuns {
   }
 
   /** Cancels a replay, also in the group that it repairs, and resolves when it has ended. */
-  async cancel(caller: Caller, run: Run): Promise<void> {
+  async cancel(caller: Caller, run: HostedReplay): Promise<void> {
     const running = this.#running.get(run);
     if (running === undefined) return;
     running.stop.abort(cancellation);
@@ -133,9 +133,9 @@ export class ReplayRuns {
 
   #launch(
     { holder, principal: owner, expiresMs = Number.POSITIVE_INFINITY }: Caller,
-    run: Run,
+    run: HostedReplay,
     skipExpired?: boolean,
-  ): Promise<Run> {
+  ): Promise<HostedReplay> {
     this.#admit(holder);
     if (skipExpired)
       [run.request, run.spec] = [
@@ -143,7 +143,7 @@ export class ReplayRuns {
         { ...run.spec, skipExpired },
       ];
     const execution = { stop: new AbortController(), abort: new AbortController() };
-    const planned = Promise.withResolvers<Run>();
+    const planned = Promise.withResolvers<HostedReplay>();
     this.#runs.add(Object.assign(run, { owner, holder, state: "running", endedMs: undefined, error: undefined }));
     const ending = this.#execute(run, execution, expiresMs, () => planned.resolve(run))
       .catch((error: unknown) => rethrowAsProblem(error, adviceAfterStart(run)))
@@ -169,7 +169,7 @@ export class ReplayRuns {
   }
 
   /** Rejects a replay that is already running here, for any user, and a plan that has been run here. */
-  #rejectRepeat(run: Run, { id, resolved }: ReplayPlan): void {
+  #rejectRepeat(run: HostedReplay, { id, resolved }: ReplayPlan): void {
     for (const { plan, state } of [...this.#runs].filter((other) => other !== run)) {
       const isSamePlan = run.spec.plan !== undefined && plan?.resolved.resolvedAtMs === resolved.resolvedAtMs;
       if (plan?.id !== id || (state !== "running" && !isSamePlan)) continue;
@@ -181,7 +181,12 @@ export class ReplayRuns {
     }
   }
 
-  async #execute(run: Run, { stop, abort }: Execution, expiresMs: number, onPlanned: () => void): Promise<void> {
+  async #execute(
+    run: HostedReplay,
+    { stop, abort }: Execution,
+    expiresMs: number,
+    onPlanned: () => void,
+  ): Promise<void> {
     const { gateway, options } = this.#context;
     const { clock, logger } = gateway.ports;
     const { owner, spec, held } = run;
@@ -235,7 +240,7 @@ export class ReplayRuns {
     run.warnings = warnings;
   }
 
-  #end(run: Run, error: unknown): void {
+  #end(run: HostedReplay, error: unknown): void {
     const { clock, logger } = this.#context.gateway.ports;
     this.#running.delete(run);
     if (run.plan === undefined) return void this.#runs.delete(run);
@@ -258,7 +263,7 @@ export class ReplayRuns {
 }
 
 /** Cancels a repair, and corrects its progress: a group's commits lag behind its handlers until the cancel. */
-async function cancelInGroup(caller: Caller, run: Run, group: string): Promise<void> {
+async function cancelInGroup(caller: Caller, run: HostedReplay, group: string): Promise<void> {
   const repair = { topic: run.spec.topic, group };
   const { dropped, remaining } = await cancelRepair(await caller.client(), repair, { signal: caller.signal }).catch(
     (error: unknown) =>

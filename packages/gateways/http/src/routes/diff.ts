@@ -7,7 +7,7 @@ import { boolean, diffSchema, integer, object, replayParams, replayRangeSchema, 
 import type { Caller } from "../access/caller.ts";
 import { LongRequests } from "../admin/long-requests.ts";
 import type { App, AppContext } from "../context.ts";
-import type { Run } from "../replays/runs.ts";
+import type { HostedReplay } from "../replays/runs.ts";
 import { rethrowAsProblem, toSelection } from "../replays/selection.ts";
 
 /**
@@ -38,7 +38,11 @@ const runSchema = {
   response: schema.response,
 };
 
-export function diffRoutes(app: App, { gateway }: AppContext, findRun: (caller: Caller, id: string) => Run): void {
+export function diffRoutes(
+  app: App,
+  { gateway }: AppContext,
+  findRun: (caller: Caller, id: string) => HostedReplay,
+): void {
   const diffs = new LongRequests("diff", "Compare a shorter range or fewer partitions, or use `varve replay diff`.");
 
   async function respond(caller: Caller, diff: (varve: Varve, options: DiffOptions) => Promise<DiffReport>) {

@@ -20,7 +20,7 @@ import { requirePermission } from "../admin/permissions.ts";
 import type { App, AppContext } from "../context.ts";
 import { HttpError } from "../problem.ts";
 import { describePlan, parsePlan } from "../replays/plans.ts";
-import { canResume, ReplayRuns, type Run, replayLimits } from "../replays/runs.ts";
+import { canResume, type HostedReplay, ReplayRuns, replayLimits } from "../replays/runs.ts";
 import { rethrowAsProblem, toSelection } from "../replays/selection.ts";
 import { diffRoutes } from "./diff.ts";
 
@@ -37,7 +37,7 @@ export function replayRoutes(app: App, context: AppContext): void {
     return { to: toTarget(caller, to), ...toSelection(caller, selection, ports.clock.wallMs()), rate, speed };
   }
 
-  function find({ principal }: Caller, id: string): Run {
+  function find({ principal }: Caller, id: string): HostedReplay {
     const run = runs.of(principal).find((each) => each.id === id);
     if (run !== undefined) return run;
     throw new HttpError(404, "RESOURCE_NOT_FOUND", `node ${nodeId} has no such replay of yours`, {
@@ -46,7 +46,7 @@ export function replayRoutes(app: App, context: AppContext): void {
     });
   }
 
-  function describe(run: Run) {
+  function describe(run: HostedReplay) {
     const { id, request, plan, state, startedMs, endedMs, progress, warning, warnings = [], error, held } = run;
     const { repeats } = plan!;
     const total = repeats === undefined ? plan!.total : repeats.selected + repeats.later;

@@ -6,7 +6,7 @@ import type { Place } from "../topics.ts";
 import { type Call, flag, type Routes, unsupported } from "./call.ts";
 import { placeOf, topicPath, wholeTopic } from "./topic-changes.ts";
 
-interface Backlog {
+interface SubscriptionBacklog {
   readonly depth: number;
   readonly delayed: number;
 }
@@ -15,7 +15,7 @@ interface PartitionStats extends ConnectedClients {
   /** The partition's log end offset. */
   readonly end: number;
   /** The partition's backlog for each subscription. */
-  readonly backlogs: Map<string, Backlog>;
+  readonly backlogs: Map<string, SubscriptionBacklog>;
 }
 
 export const statsRoutes: Routes = {

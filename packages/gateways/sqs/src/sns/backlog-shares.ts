@@ -1,7 +1,7 @@
 // Decides which undelivered SNS messages are dropped when there are too many, so that one subscriber cannot use up
 // the limit for the others.
 
-export interface Backlog {
+export interface UndeliveredCopies {
   /** The user who owns the subscription. */
   readonly owner: string;
   readonly copies: number;
@@ -12,7 +12,7 @@ export interface Backlog {
  * starting with their largest backlogs.
  * @returns how many messages each backlog keeps.
  */
-export function backlogShares(backlogs: readonly Backlog[], copiesMax: number): number[] {
+export function backlogShares(backlogs: readonly UndeliveredCopies[], copiesMax: number): number[] {
   const sizesByOwner = new Map<string, number[]>();
   for (const { owner, copies } of backlogs) {
     if (!sizesByOwner.has(owner)) sizesByOwner.set(owner, []);

@@ -5,8 +5,8 @@ import { type Clock, type DiskError, sleep, type Timer } from "@varve/runtime";
 import { isTransient, settleUnlessFatal } from "../io/disk-errors.ts";
 import type { JournalTuning } from "../journal-tuning.ts";
 import type { SyncScope } from "../layout/position.ts";
-import { Backlog } from "./backlog.ts";
 import type { CommitPacer } from "./commit-pacer.ts";
+import { DueItems } from "./due-items.ts";
 import type { JournalPartition } from "./journal-partition.ts";
 import type { Ring } from "./ring.ts";
 import type { RingFile } from "./ring-files.ts";
@@ -61,19 +61,19 @@ export class Flusher {
   /** When each partition first had unsynced data that the journal lacks too, oldest first. */
   readonly #exposed = new Map<JournalPartition, number>();
   /** The partitions that must be synced before the oldest journal file can be reused. */
-  readonly #pinning = new Backlog(
+  readonly #pinning = new DueItems(
     () => this.#options.ring.oldest?.newest.keys() ?? [],
     (partition) => this.#isPinning(partition),
   );
-  readonly #unjournaled = new Backlog(
+  readonly #unjournaled = new DueItems(
     () => this.#exposed.keys(),
     (partition) => partition.unjournaledBytes > 0,
   );
-  readonly #agedExposed = new Backlog(
+  readonly #agedExposed = new DueItems(
     () => this.#agedPartitions(this.#exposed),
     (partition) => this.#isAged(partition),
   );
-  readonly #aged = new Backlog(
+  readonly #aged = new DueItems(
     () => this.#agedPartitions(this.#dirty),
     (partition) => this.#isAged(partition),
   );

@@ -7,7 +7,7 @@ import type { Clock, MessageConnection } from "@varve/runtime";
 import { type DataCall, type DataCallEvents, DataCallStream } from "../client-streams/data-call.ts";
 import { fetchInFlightMax, fetchRunEntriesMin, initialCreditBytes } from "../limits.ts";
 import { decodeFetchResponse, encodeFetchRequest, type FetchExtras, type FetchResponse } from "./fetch-codec.ts";
-import { RunPacker, RunUnpacker, repeatableEntries, repeatableResults } from "./runs.ts";
+import { RunPacker, RunUnpacker, repeatableEntries, repeatableResults } from "./repeated-runs.ts";
 
 /**
  * Called once per fetch request, with one result per entry or the error that closed the stream.

@@ -8,7 +8,7 @@ import { invalid, repeatedPartition } from "../wire/request-validation.ts";
 import { WireReader } from "../wire/wire-reader.ts";
 import { type EncodedMessage, WireWriter } from "../wire/wire-writer.ts";
 import { decodeResult, encodeResult } from "./fetch-result-codec.ts";
-import { type Run, readRun, runsTag, writeRuns } from "./runs.ts";
+import { type RepeatedRun, readRun, runsTag, writeRuns } from "./repeated-runs.ts";
 
 /**
  * A decoded message of a fetch stream's client: a grant of flow-control credit, which may also stop a
@@ -23,14 +23,14 @@ export type DecodedFetch =
       readonly creditBytes: number;
       readonly request: FetchRequest;
       readonly isStanding?: true;
-      readonly runs?: readonly Run[];
+      readonly runs?: readonly RepeatedRun[];
     }
   | {
       readonly kind: "invalid";
       readonly correlation: number;
       readonly creditBytes: number;
       readonly entries: readonly FetchEntry[];
-      readonly runs?: readonly Run[];
+      readonly runs?: readonly RepeatedRun[];
       readonly failure: Failure;
     };
 
@@ -41,14 +41,14 @@ export interface FetchResponse {
    * says which.
    */
   readonly results: readonly FetchResult[];
-  readonly runs?: readonly Run[];
+  readonly runs?: readonly RepeatedRun[];
   /** Whether the request is a standing fetch that goes on after this response. */
   readonly continues?: boolean;
 }
 
 /** What a fetch stream adds to a request. */
 export interface FetchExtras {
-  readonly runs?: readonly Run[] | undefined;
+  readonly runs?: readonly RepeatedRun[] | undefined;
   /** Makes the request a standing fetch or, without entries, stops a fetch. */
   readonly flag?: "standing" | "stop" | undefined;
 }
@@ -88,7 +88,7 @@ export function decodeFetchRequest(message: Uint8Array, topicIds: TopicIds): Dec
   let isStanding = false;
   let isStop = false;
   let usesRuns = false;
-  const runs: Run[] = [];
+  const runs: RepeatedRun[] = [];
   let failure: Failure | undefined;
   while (reader.more) {
     const tag = reader.tag();
@@ -255,7 +255,7 @@ export function encodeFetchResponse({ correlation, results, runs, continues }: F
 export function decodeFetchResponse(message: Uint8Array): FetchResponse {
   const reader = new WireReader(message);
   const results: FetchResult[] = [];
-  const runs: Run[] = [];
+  const runs: RepeatedRun[] = [];
   let usesRuns = false;
   let continues = false;
   let correlation = 0;

@@ -5,7 +5,7 @@ import type { FetchEntry } from "@varve/api";
 import { fetchRunStreamsMax } from "../limits.ts";
 import { repeatedPartition } from "../wire/request-validation.ts";
 import type { DecodedFetch, FetchResponse } from "./fetch-codec.ts";
-import { RunPacker, RunUnpacker, repeatableEntries, repeatableResults } from "./runs.ts";
+import { RunPacker, RunUnpacker, repeatableEntries, repeatableResults } from "./repeated-runs.ts";
 
 export class ServedRuns {
   readonly #shared: { runStreams: number };

@@ -6,7 +6,7 @@ import type { JobQueueObserver } from "./job-endings.ts";
 import { blockOf, type Job } from "./job-rows.ts";
 import type { JobRules } from "./job-rules.ts";
 import type { JobStore } from "./job-store.ts";
-import type { Backlog } from "./key-backlogs.ts";
+import type { KeyBacklog } from "./key-backlogs.ts";
 import type { NewJob } from "./new-job.ts";
 import { isPackable, isPackableRetry, type PackedJob } from "./packed-block.ts";
 
@@ -107,7 +107,7 @@ export class JobPacking {
    * Moves the next jobs that wait for a record key from their compact (packed) form into the job index, from which
    * they can be delivered. Implements {@link Refill}.
    */
-  refill(backlog: Backlog, isOptional: boolean): void {
+  refill(backlog: KeyBacklog, isOptional: boolean): void {
     if (isOptional && !this.#hasCapacity) return;
     const { index, packed } = this.#store;
     const { backlogs } = index;

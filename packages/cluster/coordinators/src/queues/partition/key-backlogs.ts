@@ -13,7 +13,7 @@ import { blockOf, type Job } from "./job-rows.ts";
  * form. Invariant: the job at `frontOffset` is in the job index, was never delivered, and precedes them all. More
  * jobs are unpacked when that one is delivered or removed, so no job can overtake them.
  */
-export interface Backlog {
+export interface KeyBacklog {
   readonly keyHash: number;
   readonly priority: number;
   frontOffset: number;
@@ -30,11 +30,11 @@ export interface Backlog {
  * they can be delivered.
  * @param isOptional whether the job ahead of them still waits, so that nothing needs to be moved yet.
  */
-export type Refill = (backlog: Backlog, isOptional: boolean) => void;
+export type Refill = (backlog: KeyBacklog, isOptional: boolean) => void;
 
 interface BackedUpKey {
   /** The lines of compactly stored jobs that wait for this record key, one for each priority. */
-  backlogs: readonly Backlog[];
+  backlogs: readonly KeyBacklog[];
   /** The Unix time at which a job of this record key was last delivered, or else at which its jobs began to pile up. */
   servedMs: number;
 }
@@ -47,7 +47,7 @@ interface EncodedKey {
 export class KeyBacklogs {
   /**
    * The approximate heap of the block numbers by which each record key finds its compactly stored waiting jobs
-   * (`Backlog.blocks`).
+   * (`KeyBacklog.blocks`).
    */
   blockBytes = 0;
   readonly #keys = new SpillMap<BackedUpKey>({
@@ -83,12 +83,12 @@ export class KeyBacklogs {
     return this.#keys.has(keyHash);
   }
 
-  ofKey(keyHash: number): Iterable<Backlog> {
+  ofKey(keyHash: number): Iterable<KeyBacklog> {
     return this.#keys.get(keyHash)?.backlogs ?? [];
   }
 
   /** Returns the compactly stored jobs that wait directly behind the job at `offset` for its record key, if any. */
-  behind(offset: number): Backlog | undefined {
+  behind(offset: number): KeyBacklog | undefined {
     const keyHash = this.#byFront.get(offset);
     if (keyHash === undefined) return undefined;
     return this.#keys.get(keyHash)!.backlogs.find(({ frontOffset }) => frontOffset === offset);
@@ -143,7 +143,7 @@ export class KeyBacklogs {
    * Removes and returns the number of the first block (range of 256 offsets) in which a record key has compactly
    * stored waiting jobs. If there is none, it deletes the key's backlog.
    */
-  takeBlock(backlog: Backlog): number | undefined {
+  takeBlock(backlog: KeyBacklog): number | undefined {
     this.blockBytes -= backlog.blocks.bytes;
     const block = backlog.blocks.pop();
     this.blockBytes += backlog.blocks.bytes;
@@ -156,7 +156,7 @@ export class KeyBacklogs {
     return undefined;
   }
 
-  moveFront(backlog: Backlog, offset: number): void {
+  moveFront(backlog: KeyBacklog, offset: number): void {
     this.#byFront.delete(backlog.frontOffset);
     this.#byFront.set(offset, backlog.keyHash);
     backlog.frontOffset = offset;

@@ -2,8 +2,8 @@
 
 import type { AcknowledgeType, DeliveryEnd } from "@varve/gateway";
 import type { Delivery } from "../../contract.ts";
-import type { Entry } from "./backlog.ts";
 import type { QueueHost } from "./host.ts";
+import type { Entry } from "./waiting-index.ts";
 
 /** An optional callback for when an ack has taken effect, or has failed. */
 export type Stored = Parameters<Delivery["settle"]>[1];

@@ -7,13 +7,13 @@ import { stepBudgetMs } from "@varve/runtime";
 import { ExchangeError } from "../../errors.ts";
 import type { Message } from "../../message/message.ts";
 import type { Queue } from "../../topology/contract.ts";
-import type { Entry } from "./backlog.ts";
 import { LogGap } from "./common-log.ts";
 import { ExclusiveDelivery, reportStored, type Stored } from "./exclusive-delivery.ts";
 import type { QueueHost } from "./host.ts";
 import { exclusiveUnsettledMax, exclusiveWindowUnderPressure } from "./limits.ts";
 import { QueueReader, type ReaderOptions } from "./queue-reader.ts";
 import { exclusiveTopic } from "./targets.ts";
+import type { Entry } from "./waiting-index.ts";
 import { WaitingMessages, type WaitingOwner } from "./waiting-messages.ts";
 
 const never = Number.POSITIVE_INFINITY;

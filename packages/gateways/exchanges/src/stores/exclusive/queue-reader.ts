@@ -5,8 +5,8 @@ import type { Timer } from "@varve/runtime";
 import type { RateQuota } from "@varve/security";
 import type { Consumer, Subscriber } from "../../contract.ts";
 import type { Message } from "../../message/message.ts";
-import { type Backlog, type Entry, rankOf } from "./backlog.ts";
 import type { QueueHost } from "./host.ts";
+import { type Entry, rankOf, type WaitingIndex } from "./waiting-index.ts";
 
 export interface ReaderOptions {
   readonly caller: BusCaller;
@@ -111,7 +111,7 @@ export class QueueReader implements Consumer {
   }
 
   /** Returns the next ready message that this reader has not yet skipped or browsed. */
-  candidate(backlog: Backlog): Entry | undefined {
+  candidate(backlog: WaitingIndex): Entry | undefined {
     if (this.role !== "browser") return backlog.from(this.#rank);
     for (;;) {
       const entry = backlog.from(this.#rank);

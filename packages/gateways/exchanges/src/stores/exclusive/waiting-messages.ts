@@ -5,13 +5,13 @@ import { queueHeaders, subjectOfBytes } from "@varve/model";
 import type { Timer } from "@varve/runtime";
 import type { Death } from "../../message/message.ts";
 import type { Queue } from "../../topology/contract.ts";
-import { Backlog, type Entry } from "./backlog.ts";
 import { LogGap } from "./common-log.ts";
 import { DeadLetters } from "./dead-letters.ts";
 import { reportStored, type Stored } from "./exclusive-delivery.ts";
 import type { QueueHost } from "./host.ts";
 import { exclusivePositionsMax, exclusiveWindowMax, exclusiveWindowUnderPressure } from "./limits.ts";
 import { targetsOf } from "./targets.ts";
+import { type Entry, WaitingIndex } from "./waiting-index.ts";
 
 /**
  * The callbacks through which `WaitingMessages`, the undelivered messages of an exclusive queue, reaches that
@@ -50,7 +50,7 @@ const timerMsMax = 60_000;
  */
 export class WaitingMessages {
   /** The in-memory index of the queue's first messages. */
-  readonly backlog: Backlog = new Backlog();
+  readonly backlog: WaitingIndex = new WaitingIndex();
   readonly #owner: WaitingOwner;
   readonly #queue: Queue;
   /**

@@ -35,7 +35,7 @@ const isDueBefore = (one: Entry, other: Entry) => (dueMsOf(one) - dueMsOf(other)
  * The sorted index of an exclusive queue's waiting messages, each of which is delayed or ready. An entry's
  * times must not change while it is in the index, or `delete` would look for it in the wrong place.
  */
-export class Backlog {
+export class WaitingIndex {
   /** The sequence number for the next message that becomes ready. */
   sequence = 0;
   readyBytes = 0;

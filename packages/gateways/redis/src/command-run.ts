@@ -30,7 +30,7 @@ export type Step = Change | (() => void);
 
 type Action = "subscribe" | "unsubscribe" | "publish";
 
-export class Run {
+export class CommandRun {
   readonly steps: Step[] = [];
   readonly #actions = new Set<Action>();
   /** The batch's last action on each channel or pattern. */

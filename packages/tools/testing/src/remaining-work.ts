@@ -2,7 +2,7 @@
 
 import { ClusterError, type Varve } from "@varve/client";
 
-export interface Backlog {
+export interface RemainingWork {
   /** Describes the work that the queue or group has left. Empty if there is none. */
   readonly left: readonly string[];
   /** A text that changes whenever the queue or group gets or finishes work. */
@@ -14,12 +14,12 @@ export interface Backlog {
 /** How many of a queue's jobs are examined to find the next due time, which is enough for a test. */
 const peekedJobsMax = 100;
 
-export async function backlogOf(
+export async function remainingWorkOf(
   varve: Varve,
   group: string,
   ignoreDelayed: boolean,
   signal: AbortSignal,
-): Promise<Backlog> {
+): Promise<RemainingWork> {
   const found = await Promise.all([
     queueBacklog(varve, group, ignoreDelayed, signal).catch(ignoreMissing),
     groupBacklog(varve, group, signal).catch(ignoreMissing),
@@ -37,7 +37,7 @@ async function queueBacklog(
   group: string,
   ignoreDelayed: boolean,
   signal: AbortSignal,
-): Promise<Backlog | undefined> {
+): Promise<RemainingWork | undefined> {
   const { partitions, members, config } = await varve.admin.queues.describe(group, { signal });
   if (partitions.length === 0) return undefined;
   const left: string[] = [];
@@ -75,7 +75,7 @@ async function nextDueMs(varve: Varve, group: string, signal: AbortSignal): Prom
   return Number.isFinite(dueMs) ? dueMs : undefined;
 }
 
-async function groupBacklog(varve: Varve, group: string, signal: AbortSignal): Promise<Backlog | undefined> {
+async function groupBacklog(varve: Varve, group: string, signal: AbortSignal): Promise<RemainingWork | undefined> {
   const { partitions } = await varve.admin.groups.lag(group, { signal, findHeld: false });
   if (partitions.length === 0) return undefined;
   const left = partitions

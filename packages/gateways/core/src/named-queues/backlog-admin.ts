@@ -7,7 +7,7 @@ import type { Named } from "./named-entity.ts";
 import type { JobCounts, ResetTarget } from "./pull-contract.ts";
 
 /** Counts, purges and rewinds the jobs of one named queue. It checks no ACL, so authorize the caller first. */
-export class Backlog {
+export class BacklogAdmin {
   readonly #varve: Varve;
   readonly #queue: Named<unknown>;
   readonly #groupId: string;

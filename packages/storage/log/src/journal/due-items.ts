@@ -1,7 +1,7 @@
 // Hands out the due items of a large collection a few at a time. Searching the collection from its
 // start for each few would make working through it quadratic.
 
-export class Backlog<Item> {
+export class DueItems<Item> {
   readonly #search: () => Iterable<Item>;
   readonly #isDue: (item: Item) => boolean;
   /** The items that the last search found and that were not handed out yet, in reverse order. */

@@ -10,7 +10,7 @@ export interface ClientMessage extends OutgoingMessage {
   readonly subject: Subject;
 }
 
-export class Run {
+export class OperationRun {
   readonly starting: Set<Subscription> = new Set();
   readonly ending: Set<Subscription> = new Set();
   /**

@@ -11,7 +11,7 @@ import type { WireWriter } from "../wire/wire-writer.ts";
  * A stretch of a fetch message that repeats the previous message, and so is not sent again: `count` items of the
  * previous list, starting at `from`, are at index `at` of this one.
  */
-export interface Run {
+export interface RepeatedRun {
   readonly at: number;
   readonly from: number;
   count: number;
@@ -49,7 +49,7 @@ function isIdle(result: FetchResult): result is FetchResult & { readonly kind: "
 
 /**
  * Shrinks a stream's fetch messages, by replacing the items that repeat the previous message with references to it
- * ({@link Run}). Every list that it packs must be sent, in order.
+ * ({@link RepeatedRun}). Every list that it packs must be sent, in order.
  */
 export class RunPacker<Item> {
   readonly #repeatable: Repeatable<Item>;
@@ -66,10 +66,14 @@ export class RunPacker<Item> {
    * @param mayRepeat false if the receiver may not have kept the previous list.
    * @returns the runs, and the items outside them.
    */
-  pack(entries: readonly FetchEntry[], items: readonly Item[], mayRepeat = true): { runs: Run[]; rest: Item[] } {
+  pack(
+    entries: readonly FetchEntry[],
+    items: readonly Item[],
+    mayRepeat = true,
+  ): { runs: RepeatedRun[]; rest: Item[] } {
     const { mayKeep, isSame } = this.#repeatable;
     const before = mayRepeat ? this.#entries : [];
-    const runs: Run[] = [];
+    const runs: RepeatedRun[] = [];
     const rest: Item[] = [];
     let indexes: ReadonlyMap<string, number> | undefined;
     let next = 0;
@@ -109,7 +113,7 @@ export class RunUnpacker<Item> {
    * Rebuilds a fetch message's full list from its references to the previous list (`runs`) and the other items.
    * @throws {ClusterError} INVALID_REQUEST if the runs do not fit the previous list or `rest`.
    */
-  unpack(runs: readonly Run[], rest: readonly Item[]): Item[] {
+  unpack(runs: readonly RepeatedRun[], rest: readonly Item[]): Item[] {
     if (runs.reduce((sum, { count }) => sum + count, rest.length) > entriesMax)
       throw invalidRun(`makes more than ${entriesMax} entries`);
     const items: Item[] = [];
@@ -152,7 +156,7 @@ const runTag = { at: 8, from: 16, count: 24 } as const;
  * Writes a fetch message's references to items of the previous message (runs).
  * @param runs undefined for a message without `uses_runs`.
  */
-export function writeRuns(writer: WireWriter, runs: readonly Run[] | undefined): void {
+export function writeRuns(writer: WireWriter, runs: readonly RepeatedRun[] | undefined): void {
   if (runs === undefined) return;
   writer.uint32(runsTag.usesRuns, 1);
   for (const { at, from, count } of runs) {
@@ -168,7 +172,7 @@ export function writeRuns(writer: WireWriter, runs: readonly Run[] | undefined):
  * Decodes one reference to items of the previous fetch message, and appends it to `runs`.
  * @throws {ClusterError} INVALID_REQUEST if there are too many.
  */
-export function readRun(reader: WireReader, runs: Run[]): void {
+export function readRun(reader: WireReader, runs: RepeatedRun[]): void {
   if (runs.length === entriesMax) throw invalidRun(`follows ${entriesMax} others`);
   const outer = reader.enter();
   const run = { at: 0, from: 0, count: 0 };
