@@ -2,10 +2,7 @@
 
 /** The bounds on unfinished jobs. They are properties, so that tests can scale them down. */
 export const queueLimits = {
-  /**
-   * The bytes of queue state at which one partition of the internal queue topic counts as full for its large
-   * queues.
-   */
+  /** The bytes of queue state at which one shard counts as full for its large queues. */
   queueShardBytesMax: 201_326_592,
   /**
    * Decides which queues count as large: those that use more than one of this many equal shares of a coordinator's
@@ -18,20 +15,13 @@ export const queueLimits = {
    */
   guaranteedBlocks: 64,
   /**
-   * How many compactly stored (packed) waiting jobs a partition may have before the coordinator starts to track
-   * the results of further ones only when they are due. Tracking a job takes several times the memory of storing
-   * it compactly.
+   * How many packed jobs a partition may have before the coordinator tracks the results of further ones only when
+   * they are due. Tracking a job takes several times the memory of packing it.
    */
   registeredDelayedJobsMax: 100_000,
-  /**
-   * The number of individually indexed delayed jobs from which a partition stores its waiting retries in a compact
-   * (packed) form.
-   */
+  /** The number of delayed jobs in the job index from which a partition packs its waiting retries. */
   indexedRetriesMax: 10_000,
-  /**
-   * The fewest waiting retries in one block of offsets for which the compact, packed form takes less memory than
-   * indexing each job.
-   */
+  /** The fewest waiting retries in one block for which packing takes less memory than indexing each job. */
   packedRetriesPerBlockMin: 8,
   /**
    * The number of blocked and delayed jobs at which a queue partition is full. It does not include unread or
@@ -50,9 +40,9 @@ export const queueLimits = {
    */
   blockedJobsMax: 100_000,
   /**
-   * The number of jobs that may wait for one record key before its further jobs are stored in a compact (packed)
-   * form. It applies only if the partition has `blockedJobsMax` blocked jobs or is short of memory. A key's
-   * compact backlog takes about as much memory as this many jobs.
+   * The number of jobs that may wait for one record key before its further jobs are packed. It applies only if the
+   * partition has `blockedJobsMax` blocked jobs or is short of memory. A `KeyBacklog` takes about as much memory as
+   * this many jobs.
    */
   keyLineMax: 8,
   /** The number of keys that may wait for their former partitions before a partition stops reading for its workers. */
@@ -74,7 +64,7 @@ export const queueLimits = {
 } as const;
 
 export const queuesPerShardMax = 10_000;
-/** The most queue partitions whose state one partition of the internal queue topic stores, summed over its groups. */
+/** The most queue partitions whose state one shard stores, summed over its groups. */
 export const queuePartitionsPerShardMax = 50_000;
 /** The multiple of a queue coordinator's limit at which it counts as full even for small and new queues. */
 export const smallQueuesReserve = 1.5;
@@ -97,10 +87,7 @@ export const queueFills = {
   outOfMemory: 1.5,
 } as const;
 export const queuesPerPageMax = 1_000;
-/**
- * The most memory, approximately, that the coordinator of one partition of the internal queue topic uses for its
- * groups' members.
- */
+/** The most memory, approximately, that the coordinator of one shard uses for its groups' members. */
 export const queueMemberBytesMax = 8_388_608;
 export const queueMemberIdLengthMax = 255;
 export const queueHeartbeatIntervalMs = 3_000;

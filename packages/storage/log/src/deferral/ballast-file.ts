@@ -8,8 +8,7 @@ import { openOrCreate, unlinkIfExists } from "../io/files.ts";
 export const ballastFile = ".varve_ballast";
 
 /**
- * Creates or extends the ballast file: a placeholder that reserves disk space for acked writes which have not
- * reached their log's files yet. Its space stays allocated after a power loss.
+ * Creates or extends the ballast file. Its space stays allocated after a power loss.
  * @param fromBytes the length that is known to be allocated.
  * @throws {DiskError} after giving back any space that it took.
  */
@@ -32,8 +31,8 @@ export async function growBallast(
 }
 
 /**
- * Whether an error from resizing the ballast file (a placeholder that reserves disk space) is a temporary
- * shortage, so that a retry may succeed. Even a failed fsync may be retried, since the file holds no data.
+ * Whether an error from resizing the ballast file is a temporary shortage, so that a retry may succeed. Even a failed
+ * fsync may be retried, since the file holds no data.
  */
 export function isShortage(error: unknown): boolean {
   return isTransient(error) || (error instanceof DiskError && error.wantsRoom);
@@ -52,8 +51,8 @@ async function writeZeros(clock: Clock, file: DiskFile, fromBytes: number, toByt
 }
 
 /**
- * Returns the size of the ballast file (a placeholder that reserves disk space) that a crashed broker has left, or
- * 0 if there is none. Opening the store frees that space.
+ * Returns the size of the ballast file that a crashed broker has left, or 0 if there is none. Opening the store frees
+ * that space.
  */
 export async function ballastBytes(disk: Disk): Promise<number> {
   try {
@@ -72,10 +71,7 @@ export async function shrinkBallast(disk: Disk, toBytes: number): Promise<void> 
   await file.truncate(toBytes).finally(() => file.close());
 }
 
-/**
- * Deletes the ballast file (a placeholder that reserves disk space), if it exists. Its space can be used once this
- * resolves.
- */
+/** Deletes the ballast file, if it exists. Its space can be used once this resolves. */
 export async function removeBallast(disk: Disk): Promise<void> {
   // Some file systems reuse blocks only once their release is durable.
   if (await unlinkIfExists(disk, ballastFile)) await disk.syncDirectory("");

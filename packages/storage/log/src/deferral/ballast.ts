@@ -1,28 +1,20 @@
-// Sizes the ballast file, a placeholder that reserves disk space for the log creations and appends that are
-// acked but not yet in their files (deferred work). It is kept a little larger than that work, and never smaller.
-// Rules: docs/formats/journal.md, "The ballast file".
+// Sizes the ballast. Rules: docs/formats/journal.md, "The ballast file".
 
 import type { Clock, Disk } from "@varve/runtime";
 import { growBallast, isShortage, shrinkBallast } from "./ballast-file.ts";
 import { type DeferredWrites, deferredFileBytesMax, emptyLogBytes } from "./deferred-writes.ts";
 
-/**
- * The disk space that is reserved per log beyond what postponed writes need. This slack covers a burst of appends
- * while the placeholder file that reserves the space (the ballast) grows.
- */
+/** The space that is reserved per log beyond its deferred work, to cover appends while the ballast grows. */
 const slackBytesPerLog = 16_384;
 const slackBytesMin = 65_536;
 const slackBytesMax = 134_217_728;
-/** The backoff after a failed resize of the ballast, the placeholder file that reserves disk space. */
+/** The backoff after a failed resize. */
 const retryMs = 1_000;
 
 export interface BallastOptions {
   readonly ports: { readonly disk: Disk; readonly clock: Clock };
   readonly writes: DeferredWrites;
-  /**
-   * Whether the placeholder file that reserves disk space (the ballast) may be resized. That is so from when the
-   * store first needs it until the store stops.
-   */
+  /** Whether the ballast may be resized: from when the store first needs it until the store stops. */
   readonly mayResize: () => boolean;
   /** Whether the ballast may get smaller. With few logs it stays small anyway, and would only go up and down. */
   readonly mayShrink: () => boolean;
@@ -32,6 +24,10 @@ export interface BallastOptions {
   readonly onFailure: (error: unknown) => void;
 }
 
+/**
+ * The *ballast* is a placeholder file that reserves disk space for deferred work (see `Deferral`). It is kept a
+ * little larger than that work, and never smaller.
+ */
 export class Ballast {
   readonly #options: BallastOptions;
   readonly #deferred: DeferredWrites;
@@ -49,25 +45,22 @@ export class Ballast {
   }
 
   /**
-   * Whether enough disk space is reserved to ack one more log's creation before its files are made. The caller
-   * must register that postponed creation before it next awaits.
+   * Whether enough disk space is reserved to ack one more log's creation before its files are made. The caller must
+   * register that deferred creation before it next awaits.
    */
   get coversNewLog(): boolean {
     return this.#deferred.diskBytes + emptyLogBytes <= this.#deferred.diskBytesMax;
   }
 
   /**
-   * The running resize of the file that reserves disk space for postponed appends, if those appends have used the
-   * reservation up. Waiting for it costs a burst of appends less than opening every segment.
+   * The running resize, if deferred appends have used the ballast up. Waiting for it costs a burst of appends less
+   * than opening every segment.
    */
   get awaitedGrowth(): Promise<void> | undefined {
     return this.#deferred.coversAppend(deferredFileBytesMax) ? undefined : this.#resizing;
   }
 
-  /**
-   * Tries to reserve enough disk space to postpone the creation of one more log's files (see `coversNewLog`), by
-   * growing the ballast file. Concurrent calls share one growth.
-   */
+  /** Tries to grow the ballast until it {@link coversNewLog}. Concurrent calls share one growth. */
   async growForNewLog(): Promise<void> {
     this.#awaitedBytes += emptyLogBytes;
     // A resize that is already running may not count this log.
@@ -77,8 +70,7 @@ export class Ballast {
   }
 
   /**
-   * Resizes the ballast file, which reserves disk space for postponed writes, if its spare space is off the target
-   * by more than half.
+   * Resizes the ballast, if its spare space is off the target by more than half.
    * @returns the running resize, if any.
    */
   adjust(): Promise<void> | undefined {
@@ -114,7 +106,7 @@ export class Ballast {
     return this.#resizing;
   }
 
-  /** The running resize of the placeholder file that reserves disk space, if any. */
+  /** The running resize, if any. */
   get resizing(): Promise<void> | undefined {
     return this.#resizing;
   }

@@ -1,9 +1,4 @@
 // Decides which work a store defers, and keeps what recovery needs for it.
-//
-// A store *defers* two kinds of work. A small append stays in memory if its segment is busy, so that many share one
-// write, or has no descriptor. And a store with many logs, which cannot create and sync each one's files at once,
-// defers the creation of a log's directory. Both are journaled and acked as usual. The files get them at the log's
-// next sync, or else from recovery, which replays the journal. Rules: docs/formats/journal.md, "Deferred work".
 
 import { type Generation, invariant, type TopicConfig } from "@varve/model";
 import type { Clock, Disk } from "@varve/runtime";
@@ -15,15 +10,15 @@ import { SettledMarker } from "./settled-marker.ts";
 /** The largest append that is deferred although its file is open. A larger one is worth a write of its own. */
 const gatheredAppendBytesMax = 2_048;
 
-/** From when {@link Deferral} postpones work. */
+/** The thresholds from which a store defers work. */
 export interface DeferralThresholds {
-  /** The number of logs from which a store postpones creating their files. */
+  /** The number of logs from which a store defers creating their files. */
   readonly manyLogsMin: number;
   /** See `JournalTuning.busyAppendsMin`. */
   readonly busyAppendsMin: number;
 }
 
-/** What {@link Deferral}, which postpones file creations and small appends, needs from a store that has recovered. */
+/** What {@link Deferral} needs from a store that has recovered. */
 export interface ServingOptions {
   readonly generation: Generation;
   /** The free space below which the store rejects appends. */
@@ -42,10 +37,7 @@ interface Serving {
   readonly marker: SettledMarker;
 }
 
-/**
- * The phase of the store, which decides whether it may postpone (defer) creating a log's files and writing small
- * appends to them. The phases follow each other in this order.
- */
+/** The phase of the store, which decides whether it may defer work. The phases follow each other in this order. */
 type DeferralState =
   /**
    * The store is recovering. It acks nothing, so it reserves no disk space, and only memory limits the deferred
@@ -53,28 +45,31 @@ type DeferralState =
    */
   | { readonly kind: "recovering" }
   /**
-   * The store is serving. It postpones file writes only as far as a placeholder file (the ballast) has reserved
-   * disk space for them. A store with a few quiet logs reserves nothing, and postpones nothing.
+   * The store is serving. It defers only the work that the {@link Ballast} covers. A store with a few quiet logs has
+   * no ballast, and defers nothing.
    */
   | ({ readonly kind: "serving" } & Serving)
-  /** The store is closing or has failed. The file that reserves disk space for postponed writes keeps its size. */
+  /** The store is closing or has failed. The ballast keeps its size. */
   | ({ readonly kind: "stopped" } & Serving);
 
+/**
+ * A store *defers* two kinds of work. A small append stays in memory if its segment is busy, so that many share one
+ * write, or has no descriptor. And a store with many logs, which cannot create and sync each one's files at once,
+ * defers the creation of a log's directory. Both are journaled and acked as usual. The files get them at the log's
+ * next sync, or else from recovery, which replays the journal. Rules: docs/formats/journal.md, "Deferred work".
+ */
 export class Deferral {
   readonly writes: DeferredWrites;
   readonly #ports: { readonly disk: Disk; readonly clock: Clock };
   readonly #thresholds: DeferralThresholds;
   #state: DeferralState = { kind: "recovering" };
   #hasManyLogs = false;
-  /** Whether the store has had many logs or a busy one, and so reserves disk space for postponed writes. */
+  /** Whether the store has had many logs or a busy one. */
   #needsBallast = false;
-  /**
-   * Whether the cluster's feature level allows the marker file that lets recovery skip fsyncs (see
-   * `SettledMarker`).
-   */
+  /** Whether the cluster's feature level allows the {@link SettledMarker}. */
   #mayWriteMarker = false;
 
-  /** Creates the policy that decides which file creations and appends a store postpones, in the recovering phase. */
+  /** Starts in the recovering phase. */
   constructor(
     ports: { readonly disk: Disk; readonly clock: Clock },
     writes: DeferredWrites,
@@ -86,17 +81,14 @@ export class Deferral {
   }
 
   /**
-   * Whether the store has had so many logs, at any time since it was opened, that it postpones creating their
-   * files. The threshold is `manyLogsMin`.
+   * Whether the store has had so many logs, at any time since it was opened, that it defers creating their files. The
+   * threshold is `manyLogsMin`.
    */
   get hasManyLogs(): boolean {
     return this.#hasManyLogs;
   }
 
-  /**
-   * Notes that the store has finished recovery. From now on, a file write is postponed only if a placeholder file
-   * (the ballast) has reserved disk space for it.
-   */
+  /** Notes that the store has finished recovery. From now on, the {@link Ballast} must cover all deferred work. */
   endRecovery(options: ServingOptions): void {
     invariant(this.#state.kind === "recovering", "a store finished its recovery twice");
     const mayResize = () => this.#state.kind === "serving" && this.#needsBallast;
@@ -107,8 +99,7 @@ export class Deferral {
   }
 
   /**
-   * Creates the placeholder file that reserves disk space for postponed writes (the ballast), if the store has
-   * many logs. Call before the first append.
+   * Creates the {@link Ballast}, if the store has many logs. Call before the first append.
    * @param hasDirtyLogs whether opening the logs has changed their files without syncing them.
    */
   async createBallast(hasDirtyLogs: boolean): Promise<void> {
@@ -118,17 +109,14 @@ export class Deferral {
   }
 
   /**
-   * Allows the marker file that lets recovery skip the fsyncs of idle logs ({@link SettledMarker}), which earlier
-   * releases would not keep true. It takes effect at the next `noteLogCount`.
+   * Allows the {@link SettledMarker}, which earlier releases would not keep true. It takes effect at the next
+   * `noteLogCount`.
    */
   allowMarker(): void {
     this.#mayWriteMarker = true;
   }
 
-  /**
-   * Notes how many logs the store has. With many, it also resizes the file that reserves disk space for postponed
-   * writes, and writes the marker file that lets recovery skip the fsyncs of idle logs.
-   */
+  /** Notes how many logs the store has. With many, it resizes the ballast and writes the {@link SettledMarker}. */
   noteLogCount(count: number): void {
     this.#hasManyLogs ||= count >= this.#thresholds.manyLogsMin;
     this.#needsBallast ||= this.#hasManyLogs;
@@ -178,41 +166,35 @@ export class Deferral {
   }
 
   /**
-   * Whether creating a new log's files may be postponed until its first sync. If so, the caller must register the
-   * postponed creation before it next awaits.
+   * Whether creating a new log's files may be deferred until its first sync. If so, the caller must register the
+   * deferred creation before it next awaits.
    */
   admitsCreation(config: TopicConfig): boolean {
     return this.#suitsCreation(config) && this.#serving.ballast.coversNewLog;
   }
 
   /**
-   * Removes the marker file that lets recovery skip the fsyncs of idle logs. Await this before truncating the
-   * bytes of a failed append, because the journal does not record that truncation.
+   * Removes the {@link SettledMarker}. Await this before truncating the bytes of a failed append, because the journal
+   * does not record that truncation.
    * @throws {DiskError}
    */
   async beforeUnjournaledTruncation(): Promise<void> {
     if (this.#state.kind !== "recovering") await this.#state.marker.revoke();
   }
 
-  /**
-   * Stops resizing the file that reserves disk space for postponed writes. Resolves when a running resize has
-   * finished.
-   */
+  /** Stops resizing the {@link Ballast}. Resolves when a running resize has finished. */
   async stop(): Promise<void> {
     this.#state = { ...this.#serving, kind: "stopped" };
     await this.#state.ballast.resizing;
   }
 
-  /**
-   * Deletes the placeholder file that reserves disk space for postponed writes (the ballast). Call once every log
-   * is closed, so that no write is still postponed.
-   */
+  /** Deletes the {@link Ballast}. Call once every log is closed, so that no work is still deferred. */
   async removeBallast(): Promise<void> {
     await this.stop();
     if (this.#needsBallast) await removeBallast(this.#ports.disk);
   }
 
-  /** Resolves when any write of the marker file that lets recovery skip the fsyncs of idle logs has finished. */
+  /** Resolves when any write of the {@link SettledMarker} has finished. */
   awaitMarker(): Promise<void> {
     return this.#serving.marker.close();
   }

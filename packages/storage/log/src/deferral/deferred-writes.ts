@@ -5,7 +5,7 @@ import { invariant } from "@varve/model";
 
 /** The most bytes of appends that one segment keeps in memory. Beyond this it writes them to its file. */
 export const deferredFileBytesMax = 16_384;
-/** The most memory that all segments together may use for appends that their files lack (deferred appends). */
+/** The most memory that all segments together may use for deferred appends. */
 export const deferredBytesMax = 33_554_432;
 /** The estimated memory of the objects around one segment's deferred appends. */
 const rangeObjectBytes = 256;
@@ -37,12 +37,9 @@ export class DeferredWrites {
   readonly #memoryBytesMax: number;
   /** The paths of the new logs' segments that are not created yet. */
   readonly missing: Set<string> = new Set();
-  /**
-   * The most disk space that postponed creations and appends (`diskBytes`) may need. It is the size of the ballast
-   * file, which reserves that space. Recovery has no bound, since it acks nothing.
-   */
+  /** The limit of `diskBytes`, which is the size of the `Ballast`. Recovery has none, since it acks nothing. */
   diskBytesMax: number = Number.POSITIVE_INFINITY;
-  /** Called when a segment's postponed writes have ended, so that they need no more reserved disk space. */
+  /** Called when a segment's deferred writes have ended, so that they need no more reserved disk space. */
   onWritten: () => void = () => {};
   /** Called when the disk had no space for a write of deferred appends. */
   onNoSpace: () => void = () => {};
@@ -84,7 +81,7 @@ export class DeferredWrites {
     this.#contentBytes += bytes.length;
   }
 
-  /** Forgets a segment's postponed creation and appends, once its file has them or is closed. */
+  /** Forgets a segment's deferred creation and appends, once its file has them or is closed. */
   delete(path: string): void {
     this.missing.delete(path);
     const range = this.#ranges.get(path);

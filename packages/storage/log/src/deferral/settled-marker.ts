@@ -1,8 +1,4 @@
-// The marker that lets crash recovery skip the fsyncs of idle logs. A log that ends at its recovery
-// point may be longer on disk, if a process truncated it without a journal frame and died before the
-// fsync. The marker says that no such truncation has happened since its generation began.
-//
-// The marker is never synced. It describes the page cache, which equals the disk after a power loss.
+// Writes, revokes and reads the settled marker.
 
 import type { Generation } from "@varve/model";
 import type { Disk } from "@varve/runtime";
@@ -12,6 +8,13 @@ import { readSideFile, replaceFile, unlinkIfExists } from "../io/files.ts";
 export const settledMarkerFile = ".varve_settled";
 const markerBytesMax = 64;
 
+/**
+ * The marker that lets crash recovery skip the fsyncs of idle logs. A log that ends at its recovery
+ * point may be longer on disk, if a process truncated it without a journal frame and died before the
+ * fsync. The marker says that no such truncation has happened since its generation began.
+ *
+ * The marker is never synced. It describes the page cache, which equals the disk after a power loss.
+ */
 export class SettledMarker {
   readonly #disk: Disk;
   readonly #generation: Generation;
@@ -23,10 +26,7 @@ export class SettledMarker {
     this.#generation = generation;
   }
 
-  /**
-   * Writes the marker file that lets recovery skip the fsyncs of idle logs, once, unless it is revoked. A
-   * transient disk error only makes the next recovery slower.
-   */
+  /** Writes the marker, once, unless it is revoked. A transient disk error only makes the next recovery slower. */
   async write(): Promise<void> {
     if (this.#isRevoked || this.#writing !== undefined) return;
     const content = new TextEncoder().encode(textOf(this.#generation));
@@ -42,8 +42,7 @@ export class SettledMarker {
   }
 
   /**
-   * Removes the marker file that lets recovery skip the fsyncs of idle logs, and keeps this process from writing
-   * it again.
+   * Removes the marker, and keeps this process from writing it again.
    * @throws {DiskError} and can be retried.
    */
   async revoke(): Promise<void> {
@@ -55,8 +54,7 @@ export class SettledMarker {
 }
 
 /**
- * Reads and removes the marker file that lets recovery skip the fsyncs of idle logs. It must go at startup,
- * because opening the logs may truncate them.
+ * Reads and removes the marker. It must go at startup, because opening the logs may truncate them.
  * @returns whether the broker process that `generation` identifies wrote it.
  */
 export async function takeSettledMarker(disk: Disk, generation: Generation): Promise<boolean> {

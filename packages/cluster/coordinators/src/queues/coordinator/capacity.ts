@@ -12,8 +12,8 @@ const heapBytesOf = { group: 2_500, partition: 700, ledgerPartition: 2_200 };
 const noteHeapBytesOf = { note: 330, slot: 110 };
 
 /**
- * Returns how full a partition of the internal queue topic is for one share group, as a ratio to its limits; see
- * `queueFills`. A small group is not held back for what a larger one uses.
+ * Returns how full a shard is for one share group, as a ratio to its limits; see `queueFills`. A small group is not
+ * held back for what a larger one uses.
  */
 export function shardFillOf(state: ShardState, groupId: string): number {
   const { groups, ledger } = state;
@@ -25,8 +25,8 @@ export function shardFillOf(state: ShardState, groupId: string): number {
 }
 
 /**
- * Returns the bytes of stored queue state that count against all queues in one partition of the internal queue
- * topic. What a single queue uses far beyond the limit is left out.
+ * Returns the bytes of stored queue state that count against all queues in one shard. What a single queue uses far
+ * beyond the limit is left out.
  */
 export function sharedBytesOf({ bytes, groups }: ShardState): number {
   return sharedTotal(bytes, groups, (group) => group.bytes, queueLimits.queueShardBytesMax);
@@ -52,10 +52,7 @@ export function memoryOfResults({ ledger: { residentNotes }, slots }: ShardState
   return { heapBytes, bufferBytes: residentNotes.bytes };
 }
 
-/**
- * How much of each limited kind of state one share group uses, or all groups in one partition of the internal
- * queue topic.
- */
+/** How much of each limited kind of state one share group uses, or all groups in one shard. */
 export interface QueueUsage {
   readonly partitions: number;
   readonly stateBytes: number;

@@ -115,11 +115,10 @@ export class LedgerView {
   }
 
   /**
-   * Describes the job at a position. A job whose outcome the coordinator does not keep is "unknown",
-   * though it may have progress. If the dead letter of a job without an id was sent back to the queue,
-   * the new job is described instead. The caller must handle `loadingJob`.
-   * @param jobId unless empty, a job with another id is ignored, since a truncated log has reused the
-   *   offset.
+   * Describes the job at a position. A job whose outcome the coordinator does not keep is "unknown", though it may
+   * have progress. If the dead letter of a job without an id was redriven, the new job is described instead. The
+   * caller must handle `loadingJob`.
+   * @param jobId unless empty, a job with another id is ignored, since a truncated log has reused the offset.
    */
   at(position: JobPosition, jobId: string): JobDescription {
     const key = { groupId: this.#groupId, ...position.id };

@@ -2,8 +2,8 @@
 
 export const ledgerLimits = {
   /**
-   * The most bytes of job ids and outcomes in one partition of the internal queue topic while its coordinator cannot
-   * spill. Above it, outcomes are deleted early, and a queue stops reading at its next record with a job id.
+   * The most bytes of job ids and outcomes in one shard while its coordinator cannot spill. Above it, outcomes are
+   * deleted early, and a queue stops reading at its next record with a job id.
    */
   entryBytesMax: 268_435_456,
   /** The memory for job ids that each queue may use even when its coordinator has reached `entryBytesMax`. */
@@ -26,8 +26,8 @@ export const endingKeptMsMin = 120_000;
 /** The least time for which a job's outcome can be looked up when its coordinator is nearly full. */
 export const endingKeptMsWhenFull = 10_000;
 /**
- * How long the results of child jobs are kept after their topmost parent job was dead-lettered. The
- * parent needs them if it is sent back to the queue.
+ * How long the results of child jobs are kept after their topmost parent job was dead-lettered. The parent needs them
+ * if it is redriven.
  */
 export const failedFlowKeptMs = 1_209_600_000;
 /** The most jobs with the same id that a new record is compared with, to decide whether it is a duplicate. */

@@ -72,8 +72,8 @@ export function listedJobs(state: ShardState, key: PartitionKey): (offset: numbe
 }
 
 /**
- * Whether a job that the queue has read should keep its result, but is not tracked by the coordinator yet. That
- * holds for some delayed or blocked jobs while they are stored in the compact (packed) form.
+ * Whether a job that the queue has read should keep its result, but is not tracked by the coordinator yet. That holds
+ * for some delayed or blocked jobs while they are packed.
  */
 export function isUnregistered(state: ShardState, key: PartitionKey, offset: number): boolean {
   const index = blockOf(offset) + 1;

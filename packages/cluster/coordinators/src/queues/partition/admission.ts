@@ -224,8 +224,7 @@ export class Admission {
   }
 
   /**
-   * Stores newly read jobs in compact form, in the backlog of jobs that wait for their record key, if the key has
-   * or needs such a backlog.
+   * Packs newly read jobs into their key's `KeyBacklog`, if the key has or needs one.
    * @returns whether the jobs were handled here. If not, the caller adds them as usual.
    */
   #packBlocked(added: NewJob, admission: JobAdmission, job: Job, rules: JobRules | undefined): boolean {

@@ -195,10 +195,7 @@ function writeTraits(job: Job, details: JobDetails): void {
   }
 }
 
-/**
- * Joins the two parts of a stored block of jobs: the waiting jobs in compact (packed) form, if there are any, and
- * then the other jobs as `encodeJobs` has encoded them.
- */
+/** Joins the two parts of a stored block: its packed jobs, if any, and then the result of `encodeJobs`. */
 export function withPacked(packed: Uint8Array | undefined, rest: QueueStateBlock): QueueStateBlock {
   if (packed === undefined) return rest;
   if (rest.bytes.length === 0) return { index: rest.index, bytes: packed };
@@ -209,7 +206,7 @@ export function withPacked(packed: Uint8Array | undefined, rest: QueueStateBlock
 }
 
 /**
- * Decodes a stored block of unfinished jobs into the waiting jobs in compact (packed) form, and the other jobs.
+ * Decodes a stored block into its packed jobs and its other unfinished jobs.
  * @throws {ClusterError} INVALID_RECORD if it is malformed.
  */
 export function decodeBlock(block: QueueStateBlock): { packed: PackedBlock | undefined; jobs: StoredJob[] } {

@@ -1,5 +1,5 @@
 // The numbers of the blocks (ranges of 256 offsets) in which one record key has waiting jobs. Among many keys, each
-// job of a key lies in another block, so an entry must cost less than a compactly stored job.
+// job of a key lies in another block, so an entry must cost less than a packed job.
 
 import { spilledEntriesPerStep } from "../limits.ts";
 import type { ScratchPages } from "../spill/scratch.ts";
@@ -10,8 +10,8 @@ const wordBytes = 6;
 const byteFactors = Array.from({ length: wordBytes }, (_, at) => 256 ** at);
 
 /**
- * A memory-saving priority queue of block numbers (each a range of 256 offsets), lowest first. A number that is
- * pushed in ascending order takes a byte or two.
+ * A memory-saving priority queue of block numbers, lowest first. A number that is pushed in ascending order takes a
+ * byte or two.
  */
 export class BlockQueue {
   /** The block numbers that were pushed in ascending order, stored as varints of the distances between them. */

@@ -82,10 +82,9 @@ export function deadLetterHeaders({ offset, timestamp, headers }: LogRecord, ori
 }
 
 /**
- * Builds the header with a failed job's original position, if the job has a parent or children, or has
- * no id by which its sender could find its result. When the dead letter is sent back to the queue, the
- * header links the new job to the waiting parent or sender. A job that fails again keeps its first
- * origin.
+ * Builds the header with a failed job's original position, if the job has a parent or children, or has no id by which
+ * its sender could find its result. When the dead letter is redriven, the header links the new job to the waiting
+ * parent or sender. A job that fails again keeps its first origin.
  */
 function originHeader(headers: readonly RecordHeader[], prefix: string | undefined, offset: number): HeaderField[] {
   const header = (name: string) => headers.findLast(({ key }) => key === name)?.value;

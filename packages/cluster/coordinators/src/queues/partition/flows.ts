@@ -38,10 +38,7 @@ export class Flows {
       if (!this.hasChild(offset, child)) return this.#fail(offset, `its child at offset ${child} is missing`);
   }
 
-  /**
-   * Tells a parent job that its dead-lettered child was sent back to the queue, and no longer counts as
-   * failed.
-   */
+  /** Tells a parent job that its dead-lettered child was redriven, and no longer counts as failed. */
   childRedriven(parent: number, child: number): void {
     const offset = this.#store.index.rules.offsetOf(parent);
     const children = this.#store.index.rules.get(offset)?.children;

@@ -41,9 +41,8 @@ export interface JobQueueObserver {
    */
   admitted(offset: number, entry: JobEntry): void;
   /**
-   * Called when the job at `nextOffset` runs in place of the job at `offset`. That happens when the job
-   * at `offset` is dropped as a duplicate, is replaced by a newer job, or has its dead letter sent back
-   * to the queue.
+   * Called when the job at `nextOffset` runs in place of the job at `offset`. That happens when the job at `offset`
+   * is dropped as a duplicate, is replaced by a newer job, or has its dead letter redriven.
    */
   succeededBy(offset: number, nextOffset: number): void;
 }

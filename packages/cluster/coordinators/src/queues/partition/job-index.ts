@@ -183,10 +183,10 @@ export class JobIndex {
   }
 
   /**
-   * Adds `count` copies of a job at the offsets that follow it, which is faster than adding similar
-   * jobs one by one. The job and its copies must lie in one aligned range of 256 offsets (`blockOf`).
-   * @param job the job that was just added: ready, never delivered, and without a priority, an expiry
-   *   or other options.
+   * Adds `count` copies of a job at the offsets that follow it, which is faster than adding similar jobs one by one.
+   * The job and its copies must lie in one block.
+   * @param job the job that was just added: ready, never delivered, and without a priority, an expiry or other
+   *   options.
    */
   addRepeats({ offset }: Job, count: number): void {
     this.table.repeat(offset, count);
@@ -372,7 +372,7 @@ export class JobIndex {
   }
 
   /**
-   * Makes the retries in one block (range of 256 offsets) due `byMs` earlier.
+   * Makes the retries in one block due `byMs` earlier.
    * @returns their number.
    */
   hastenRetries(block: number, byMs: number): number {
@@ -463,8 +463,8 @@ export class JobIndex {
   }
 
   /**
-   * Handles a job that a worker's filter has rejected, and behind which more jobs of its record key wait in
-   * compact (packed) form. If the key is free, the next of those are unpacked, since the filter may accept them.
+   * Handles a job that a worker's filter has rejected, and that is the front of a `KeyBacklog`. If the key is free,
+   * the next jobs are unpacked, since the filter may accept them.
    */
   #passOverFront(job: Job): void {
     if (this.keys.isFree(job.keyHash)) this.#refillBehind(job.offset, 1, true);

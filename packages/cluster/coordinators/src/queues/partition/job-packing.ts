@@ -1,5 +1,4 @@
-// Moves delayed and blocked jobs between the job index, from which jobs are delivered, and a compact (packed) form
-// that takes a few bytes per job.
+// Moves delayed and blocked jobs between the job index and `PackedJobs`.
 
 import { droppedJobsPerStep, queueLimits } from "../limits.ts";
 import type { JobQueueObserver } from "./job-endings.ts";
@@ -10,10 +9,7 @@ import type { KeyBacklog } from "./key-backlogs.ts";
 import type { NewJob } from "./new-job.ts";
 import { isPackable, isPackableRetry, type PackedJob } from "./packed-block.ts";
 
-/**
- * The shortest backoff for which a retry is moved to the compact (packed) form. A retry that is due sooner stays
- * in the job index.
- */
+/** The shortest backoff for which a retry is packed. A retry that is due sooner stays in the job index. */
 const packedWaitMsMin = 5_000;
 /** The shortest wait between two searches for the due jobs that cannot become blocked. */
 const searchWaitMsMin = 1_000;
@@ -28,13 +24,13 @@ const searchWaitMsPerBlock = 0.25;
  */
 export class JobPacking {
   /**
-   * The most ready, locked or failed jobs in the job index. At this number, further due jobs stay in the compact
-   * (packed) form, and count as delayed.
+   * The most ready, locked or failed jobs in the job index. At this number, further due jobs stay packed, and count
+   * as delayed.
    */
   dueJobsMax: number = queueLimits.trackedJobsMax;
   /**
-   * The number of blocked jobs in the job index from which a further job is stored in the compact (packed) form,
-   * if many already wait for its record key.
+   * The number of blocked jobs in the job index from which a further job is packed, if many already wait for its
+   * record key.
    */
   blockedJobsMax: number = queueLimits.blockedJobsMax;
   readonly #store: JobStore;
@@ -42,7 +38,7 @@ export class JobPacking {
   #added: PackedJob[] = [];
   /** How many blocked jobs in the job index do not count against `dueJobsMax`. */
   #freeBlockedJobs = Number.POSITIVE_INFINITY;
-  /** The block (range of 256 offsets) at which `#unpackRunnable` continues, and the Unix time from which it may. */
+  /** The block at which `#unpackRunnable` continues, and the Unix time from which it may. */
   #search = { block: 0, atMs: 0 };
 
   constructor(store: JobStore, observer: JobQueueObserver) {
@@ -51,8 +47,8 @@ export class JobPacking {
   }
 
   /**
-   * The Unix time from which a compactly stored (packed) job may be due, so that `unpackDue` should be called.
-   * Infinity if there is none, or the job index is full.
+   * The Unix time from which a packed job may be due, so that `unpackDue` should be called. Infinity if there is
+   * none, or the job index is full.
    */
   get nextDueMs(): number {
     const { nextDueMs } = this.#store.packed;
@@ -69,19 +65,14 @@ export class JobPacking {
     else if (this.#freeBlockedJobs === Number.POSITIVE_INFINITY) this.#freeBlockedJobs = this.#store.index.blockedCount;
   }
 
-  /**
-   * The Unix time from which due jobs stay in the compact, packed form, and so undeliverable, for lack of
-   * capacity; Infinity while there is capacity.
-   */
+  /** The Unix time from which due jobs stay packed because the job index is full; otherwise Infinity. */
   get heldFromMs(): number {
     return this.#hasCapacity ? Number.POSITIVE_INFINITY : this.#store.packed.nextDueMs;
   }
 
   /**
-   * Adds a ready job to its record key's backlog (the compactly stored jobs that wait for that key), if the key
-   * has one or needs one.
-   * @returns whether the caller must store the job compactly, as blocked. If not, the job belongs in the job
-   * index.
+   * Adds a ready job to its key's {@link KeyBacklog}, if the key has one or needs one.
+   * @returns whether the caller must pack the job, as blocked. If not, the job belongs in the job index.
    */
   joinsBacklog(job: Job, rules: JobRules | undefined): boolean {
     const { index, nowMs } = this.#store;
@@ -93,20 +84,14 @@ export class JobPacking {
     return !hasExpired && isPackable(job, rules) && backlogs.add(job, nowMs);
   }
 
-  /**
-   * Rebuilds the waiting lists per record key for the compactly stored (packed) blocked jobs in a block of offsets
-   * that was just loaded.
-   */
+  /** Adds the packed, blocked jobs of a block that was just loaded to the {@link KeyBacklog} of their key. */
   restoreBacklogs(block: number): void {
     const { index, packed, nowMs } = this.#store;
     for (const { job } of packed.inBlock(block))
       if (job.state === "blocked" && !index.backlogs.add(job, nowMs)) this.unpack(job.offset);
   }
 
-  /**
-   * Moves the next jobs that wait for a record key from their compact (packed) form into the job index, from which
-   * they can be delivered. Implements {@link Refill}.
-   */
+  /** Implements {@link Refill}. */
   refill(backlog: KeyBacklog, isOptional: boolean): void {
     if (isOptional && !this.#hasCapacity) return;
     const { index, packed } = this.#store;
@@ -119,8 +104,7 @@ export class JobPacking {
   }
 
   /**
-   * Stores a new delayed or blocked job in the compact, packed form. The job must pass `isPackable`. Call `flush`
-   * after the last job of a read.
+   * Packs a new delayed or blocked job, which must pass `isPackable`. Call `flush` after the last job of a read.
    * @returns whether the caller must register the job at the coordinator now.
    */
   add(job: Job, rules: JobRules | undefined, added: NewJob): boolean {
@@ -141,8 +125,8 @@ export class JobPacking {
   }
 
   /**
-   * Moves waiting retries to the compact (packed) form, in the blocks of offsets that are about to be stored, if
-   * the partition has many. Packing each retry when it begins would rewrite its block once per job.
+   * Packs the waiting retries in the blocks that are about to be stored, if the partition has many. Packing each
+   * retry when it begins would rewrite its block once per job.
    */
   packRetries(): void {
     const { index, packed, dirtyBlocks, nowMs } = this.#store;
@@ -160,7 +144,7 @@ export class JobPacking {
     }
   }
 
-  /** Moves a bounded number of due jobs from the compact (packed) form to the job index, as ready jobs. */
+  /** Unpacks a bounded number of due jobs into the job index, as ready jobs. */
   unpackDue(nowMs: number): void {
     // The wall clock may have stepped back.
     this.#search.atMs = Math.min(this.#search.atMs, nowMs + this.#searchWaitMs);
@@ -176,16 +160,16 @@ export class JobPacking {
     this.flush();
   }
 
-  /** Moves the job at `offset` to the job index, where it can be changed, if it is in the compact (packed) form. */
+  /** Unpacks the job at `offset`, if it is packed, so that it can be changed. */
   unpack(offset: number): void {
     const { packed } = this.#store;
     if (packed.has(offset)) this.#index(packed.takeRange(offset, offset + 1)[0]!);
   }
 
   /**
-   * Moves the jobs in [start, end) from the compact (packed) form to the job index, where the caller must finish
-   * them at once. A job that the coordinator does not track yet stays untracked, since the outcomes of millions of
-   * dropped jobs would fill the coordinator.
+   * Unpacks the jobs in [start, end) into the job index, where the caller must finish them at once. A job that the
+   * coordinator does not track yet stays untracked, since the outcomes of millions of dropped jobs would fill the
+   * coordinator.
    * @param state if given, only the jobs with this state are moved.
    */
   unpackToDrop(start: number, end: number, state?: "delayed" | "blocked"): void {
@@ -239,10 +223,7 @@ export class JobPacking {
   }
 }
 
-/**
- * Yields copies of all unfinished jobs at the offsets [start, end), ascending, including those that are stored in
- * the compact (packed) form.
- */
+/** Yields copies of all unfinished jobs at the offsets [start, end), ascending, including packed ones. */
 export function* jobsIn({ index: { table }, packed }: JobStore, start: number, end: number = Infinity): Iterable<Job> {
   const nextBlock = (block: number) => Math.min(table.nextBlock(block), packed.nextBlock(block));
   for (let block = nextBlock(blockOf(start)); block < blockOf(end - 1) + 1; block = nextBlock(block + 1)) {

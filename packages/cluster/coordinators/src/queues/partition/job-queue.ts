@@ -156,7 +156,7 @@ export class JobQueue {
     return this.#index.keys.order;
   }
 
-  /** Whether the queue's jobs may have different priorities. Waiting jobs in the compact (packed) form do not count. */
+  /** Whether the queue's jobs may have different priorities. Packed jobs do not count. */
   get hasPriorities(): boolean {
     return this.#index.table.hasPriorities;
   }
@@ -165,10 +165,7 @@ export class JobQueue {
     return this.#index.backlogs.size > 0;
   }
 
-  /**
-   * The Unix time since which no job of this record key was delivered, if so many wait for the key that they are
-   * kept in a compact (packed) form; Infinity for any other key.
-   */
+  /** The Unix time since which no job of this key was delivered, if it has a `KeyBacklog`; otherwise Infinity. */
   stalledSinceMs(keyHash: number): number {
     return this.#index.backlogs.stalledSinceMs(keyHash);
   }
@@ -188,7 +185,7 @@ export class JobQueue {
     return this.#index.rules.hasDeduplication;
   }
 
-  /** The offsets of parent jobs that cannot run until a dead-lettered child is sent back to the queue. */
+  /** The offsets of parent jobs that cannot run until a dead-lettered child is redriven. */
   get stalledParents(): Pick<SpillBlockMap<true>, "size" | "has" | "keysFrom"> {
     return this.#index.rules.stalledParents;
   }

@@ -108,8 +108,8 @@ const spareArraysMax = 192;
 export interface Block {
   readonly number: number;
   /**
-   * The jobs of this block (range of 256 offsets) in offset order, each encoded as `stride` numbers. From the
-   * index `end` on, the array is unused.
+   * The jobs of this block in offset order, each encoded as `stride` numbers. From the index `end` on, the array is
+   * unused.
    */
   entries: number[];
   end: number;
@@ -119,6 +119,7 @@ export interface Block {
   hasUrgent: boolean;
 }
 
+/** Returns the number of the *block* that holds `offset`: an aligned range of 256 offsets, stored as one record. */
 export function blockOf(offset: number): number {
   return Math.floor(offset / blockOffsets);
 }
@@ -175,8 +176,8 @@ export function read(block: number, entries: readonly number[], at: number, into
 }
 
 /**
- * Makes space for `count` more jobs at the end of the array that holds one block (range of 256 offsets). The
- * caller must write them in order.
+ * Makes space for `count` more jobs at the end of the array that holds one block. The caller must write them in
+ * order.
  * @returns the array index at which the first new job goes.
  */
 export function extend(block: Block, count: number): number {
@@ -190,8 +191,7 @@ export function extend(block: Block, count: number): number {
 }
 
 /**
- * Makes space for one job in the array that holds its block (range of 256 offsets), keeping the jobs in offset
- * order.
+ * Makes space for one job in the array that holds its block, keeping the jobs in offset order.
  * @param position the job's offset within the block.
  * @returns the array index at which the job goes.
  */
@@ -230,8 +230,8 @@ export function dropFinished(block: Block): void {
 }
 
 /**
- * Finds the job at `offset` in the array that holds its block (range of 256 offsets), by binary search. It also
- * finds a deleted job (state `finished`) that has not been dropped yet, so the caller must check the state.
+ * Finds the job at `offset` in the array that holds its block, by binary search. It also finds a deleted job (state
+ * `finished`) that has not been dropped yet, so the caller must check the state.
  * @returns the array index at which the job's numbers start, or -1.
  */
 export function find({ entries, end }: Block, offset: number): number {

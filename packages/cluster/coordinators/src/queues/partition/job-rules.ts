@@ -22,9 +22,9 @@ export interface InheritedWaits {
 }
 
 /**
- * A job's optional retry options, deduplication id and links to its parent and children. A link is an
- * *origin*: the offset at which a job was first added, which stays the same when its dead letter is sent
- * back to the queue.
+ * A job's optional retry options, deduplication id and links to its parent and children. A link is an *origin*: the
+ * offset at which a job was first added. It stays the same when the job's dead letter is *redriven*: sent back to the
+ * queue.
  */
 export interface JobRules extends RetryRules, InheritedWaits {
   /** The 96-bit hash of the job's deduplication id, as six UTF-16 code units. */
@@ -34,10 +34,7 @@ export interface JobRules extends RetryRules, InheritedWaits {
    * deduplication id. The job inherits the earlier job's turn instead of going to the back of the queue.
    */
   readonly place?: number | undefined;
-  /**
-   * The offset at which the job was first added. It is set only for a dead letter that was sent back to
-   * the queue.
-   */
+  /** The offset at which the job was first added. It is set only for a redriven dead letter. */
   readonly origin?: number | undefined;
   readonly parent?: number | undefined;
   readonly children?: AwaitedChildren | undefined;
@@ -85,17 +82,14 @@ export function offsetInRank(rank: number): number {
  * while a worker may still run it, so that no job with the same deduplication id runs beside it.
  */
 export class RuleIndex {
-  /** The offsets of parent jobs that cannot run until a dead-lettered child is sent back to the queue. */
+  /** The offsets of parent jobs that cannot run until a dead-lettered child is redriven. */
   readonly stalledParents: SpillBlockMap<true> = new SpillBlockMap(memberCodec);
   readonly #rules = new SpillMap(rulesCodec);
   /**
    * The jobs with a deduplication key, oldest first, by `prefixOf` that key. Only the first job of each key may run.
    */
   readonly #lines = new SpillMap(numbersCodec);
-  /**
-   * For each dead letter that was sent back to the queue, maps the job's original offset to its current
-   * offset.
-   */
+  /** For each redriven dead letter, maps the job's original offset to its current offset. */
   readonly #redriven = new SpillMap(numberCodec);
 
   get size(): number {
@@ -140,7 +134,7 @@ export class RuleIndex {
     return key === undefined ? noOffsets : this.lineOf(key).filter((other) => other > offset);
   }
 
-  /** The current offset of the job first added at `origin`. The two differ if its dead letter was sent back. */
+  /** The current offset of the job first added at `origin`. The two differ if its dead letter was redriven. */
   offsetOf(origin: number): number {
     return this.#redriven.get(origin) ?? origin;
   }

@@ -15,13 +15,13 @@ export type JobsStatus = Omit<QueuePartitionStatus, "heldBack" | "problems" | "l
 export interface JobCounts {
   /** The number of unfinished jobs that the queue has read. */
   readonly jobs: number;
-  /** The number of jobs that are indexed individually, rather than kept in the compact (packed) form for long waits. */
+  /** The number of jobs in the job index, which excludes packed ones. */
   readonly indexed: number;
-  /** The number of delayed and blocked jobs that are not in the compact, packed form. */
+  /** The number of delayed and blocked jobs that are not packed. */
   readonly waiting: number;
-  /** The number of delayed jobs that are not in the compact, packed form. */
+  /** The number of delayed jobs that are not packed. */
   readonly delayed: number;
-  /** The number of jobs that wait for other jobs, including those that are stored in the compact (packed) form. */
+  /** The number of jobs that wait for other jobs, including packed ones. */
   readonly blocked: number;
   /** A lower bound on the number of record keys that have blocked jobs. */
   readonly blockedKeys: number;

@@ -41,7 +41,7 @@ export class JobStore {
   readonly lastCauses: Map<number, string> = new Map();
   /** The unfinished jobs. After changing a job's stored fields, call `touch`, or the change is never written. */
   index: JobIndex;
-  /** The delayed and blocked jobs that are kept in a compact form, outside `index`. */
+  /** The unfinished jobs that are not in `index`. */
   packed: PackedJobs = new PackedJobs();
   /** The current Unix time, as of the queue's latest clock update. Jobs that finish get it as their end time. */
   nowMs = 0;
@@ -65,9 +65,9 @@ export class JobStore {
   readonly #refill: Refill;
   readonly #dirtyBlocks = new Set<number>();
   /**
-   * The ranges of offsets (numbered by `blockOf`) in which a parent job has changed. They are stored
-   * before the other ranges, so that a crash cannot leave a parent waiting for a child that is gone.
-   * The value is true if the parent is a resent dead letter, whose range is stored first of all.
+   * The blocks in which a parent job has changed. They are stored before the other blocks, so that a crash cannot
+   * leave a parent waiting for a child that is gone. The value is true if the parent is a redriven dead letter, whose
+   * block is stored first of all.
    */
   readonly #parentBlocks = new Map<number, boolean>();
   /**
@@ -99,7 +99,7 @@ export class JobStore {
     return this.head !== unstarted;
   }
 
-  /** The numbers of the blocks (ranges of 256 offsets) with changed jobs, which the next `takeChanges` will encode. */
+  /** The numbers of the blocks with changed jobs, which the next `takeChanges` will encode. */
   get dirtyBlocks(): ReadonlySet<number> {
     return this.#dirtyBlocks;
   }
@@ -125,10 +125,9 @@ export class JobStore {
   }
 
   /**
-   * Marks the parent job at `offset` as changed, and makes sure that it is stored before its child
-   * jobs. If a child's removal were stored first and the leader then crashed, the parent would wait
-   * forever.
-   * @param isRedriven whether the parent is a dead letter that was sent back to the queue.
+   * Marks the parent job at `offset` as changed, and makes sure that it is stored before its child jobs. If a child's
+   * removal were stored first and the leader then crashed, the parent would wait forever.
+   * @param isRedriven whether the parent is a redriven dead letter.
    */
   touchParent(offset: number, isRedriven: boolean): void {
     this.touch(offset);
@@ -273,9 +272,8 @@ export class JobStore {
   }
 
   /**
-   * Lists the ranges of offsets (numbered by `blockOf`) whose jobs must be stored, starting with those
-   * in which a parent job has changed. If a child's removal were stored first and the leader then
-   * crashed, the parent would wait forever.
+   * Lists the blocks whose jobs must be stored, starting with those in which a parent job has changed. If a child's
+   * removal were stored first and the leader then crashed, the parent would wait forever.
    */
   #parentsFirst(): Iterable<number> {
     const parents = [...this.#parentBlocks].sort(
@@ -296,10 +294,7 @@ export class JobStore {
     return offset < this.head.floor || offset >= this.head.readOffset;
   }
 
-  /**
-   * Loads the waiting jobs that a stored block holds in compact (packed) form, and returns how many of them were
-   * ignored as finished or unread.
-   */
+  /** Loads a stored block's packed jobs, and returns how many of them were ignored as finished or unread. */
   #restorePacked({ index, bytes }: QueueStateBlock, packed: PackedBlock): number {
     const { offsets, byteLength } = packed;
     const leftOut: number[] = [];

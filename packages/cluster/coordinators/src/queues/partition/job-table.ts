@@ -74,7 +74,7 @@ export class JobTable {
     return this.#blocks.spill(pages);
   }
 
-  /** The number of the first block (range of 256 offsets) from `block` on that has jobs; Infinity if there is none. */
+  /** The number of the first block from `block` on that has jobs; Infinity if there is none. */
   nextBlock(block: number): number {
     return this.#blocks.ceiling(block);
   }
@@ -137,8 +137,8 @@ export class JobTable {
   }
 
   /**
-   * Adds copies of the table's last job, which is at `offset`, at the next `count` offsets. The job and
-   * its copies must lie in one aligned range of 256 offsets (`blockOf`).
+   * Adds copies of the table's last job, which is at `offset`, at the next `count` offsets. The job and its copies
+   * must lie in one block.
    */
   repeat(offset: number, count: number): void {
     const block = this.#block(blockOf(offset))!;
@@ -186,10 +186,7 @@ export class JobTable {
     for (let index = 1; index < count; index += 1) entries[first + index * stride] = entries[first]! + index;
   }
 
-  /**
-   * Removes `count` consecutive jobs from `offset` on. They must all exist, and lie in one aligned
-   * range of 256 offsets (`blockOf`).
-   */
+  /** Removes `count` consecutive jobs from `offset` on. They must all exist, and lie in one block. */
   delete(offset: number, count = 1): void {
     const block = this.#block(blockOf(offset))!;
     const first = find(block, offset);
@@ -205,7 +202,7 @@ export class JobTable {
   }
 
   /**
-   * Copies of the unfinished jobs in one range of offsets (numbered by `blockOf`), in offset order.
+   * Copies of the unfinished jobs in one block, in offset order.
    * @param reused objects to overwrite instead of allocating new ones. The array grows as needed.
    */
   inBlock(block: number, reused: Job[] = []): Job[] {
@@ -219,10 +216,7 @@ export class JobTable {
     return reused.slice(0, count);
   }
 
-  /**
-   * Copies of the delayed jobs in one block (range of 256 offsets) that are due after the Unix time `afterMs`,
-   * ascending.
-   */
+  /** Copies of the delayed jobs in one block that are due after the Unix time `afterMs`, ascending. */
   delayedIn(block: number, afterMs: number): Job[] {
     const { entries = [], end = 0 } = this.#blocks.peek(block) ?? {};
     const jobs: Job[] = [];
@@ -233,9 +227,8 @@ export class JobTable {
   }
 
   /**
-   * Divides the unfinished jobs in one range of offsets (numbered by `blockOf`) into runs, so that each
-   * run can be encoded once. A run is a single job, or consecutive ready or locked jobs that differ
-   * only in their offsets.
+   * Divides the unfinished jobs in one block into runs, so that each run can be encoded once. A run is a single job,
+   * or consecutive ready or locked jobs that differ only in their offsets.
    * @param lockOf returns a locked job's lock. The jobs of a run share one.
    * @param reused objects to overwrite instead of allocating new ones. The array grows as needed.
    * @returns a copy of each run's first job, and the run's length.
@@ -270,8 +263,8 @@ export class JobTable {
   }
 
   /**
-   * Copies of the jobs in one block (range of 256 offsets) that have been delivered, or that are next for their
-   * record key (`keepsKeyPlace`), ascending. It decodes no others.
+   * Copies of the jobs in one block that have been delivered, or that are next for their record key
+   * (`keepsKeyPlace`), ascending. It decodes no others.
    */
   startedIn(block: number): Job[] {
     const { entries = [], end = 0 } = this.#blocks.peek(block) ?? {};

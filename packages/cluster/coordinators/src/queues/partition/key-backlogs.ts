@@ -1,5 +1,5 @@
-// A backlog is a long line of jobs that wait for one record key. Its jobs are stored in compact (packed) form, so
-// that a paused or stuck key does not fill the queue and keep it from reading the jobs of other keys.
+// Keeps long lines of jobs for one record key packed, so that a paused or stuck key does not fill the queue and
+// keep it from reading the jobs of other keys.
 
 import { bytesOfJson, jsonIn, numberCodec } from "../spill/codecs.ts";
 import type { ScratchPages } from "../spill/scratch.ts";
@@ -9,31 +9,27 @@ import { BlockQueue } from "./block-queue.ts";
 import { blockOf, type Job } from "./job-rows.ts";
 
 /**
- * A long line of jobs with one record key and priority, which wait for that key and are stored in compact (packed)
- * form. Invariant: the job at `frontOffset` is in the job index, was never delivered, and precedes them all. More
- * jobs are unpacked when that one is delivered or removed, so no job can overtake them.
+ * A long line of jobs with one record key and priority, which wait for that key and are packed. Invariant: the job
+ * at `frontOffset` is in the job index, was never delivered, and precedes them all. More jobs are unpacked when that
+ * one is delivered or removed, so no job can overtake them.
  */
 export interface KeyBacklog {
   readonly keyHash: number;
   readonly priority: number;
   frontOffset: number;
-  /**
-   * The numbers of the blocks (ranges of 256 offsets) that have jobs waiting in this line. Entries may be stale or
-   * repeated.
-   */
+  /** The numbers of the blocks that have jobs waiting in this line. Entries may be stale or repeated. */
   readonly blocks: BlockQueue;
   lastBlock: number;
 }
 
 /**
- * Moves the next jobs that wait for a record key from their compact (packed) form into the job index, from which
- * they can be delivered.
+ * Unpacks a backlog's next jobs into the job index.
  * @param isOptional whether the job ahead of them still waits, so that nothing needs to be moved yet.
  */
 export type Refill = (backlog: KeyBacklog, isOptional: boolean) => void;
 
 interface BackedUpKey {
-  /** The lines of compactly stored jobs that wait for this record key, one for each priority. */
+  /** The key's backlogs, one for each priority. */
   backlogs: readonly KeyBacklog[];
   /** The Unix time at which a job of this record key was last delivered, or else at which its jobs began to pile up. */
   servedMs: number;
@@ -45,10 +41,7 @@ interface EncodedKey {
 }
 
 export class KeyBacklogs {
-  /**
-   * The approximate heap of the block numbers by which each record key finds its compactly stored waiting jobs
-   * (`KeyBacklog.blocks`).
-   */
+  /** The approximate heap of all backlogs' {@link KeyBacklog.blocks}. */
   blockBytes = 0;
   readonly #keys = new SpillMap<BackedUpKey>({
     chunkBytes: 48,
@@ -87,7 +80,7 @@ export class KeyBacklogs {
     return this.#keys.get(keyHash)?.backlogs ?? [];
   }
 
-  /** Returns the compactly stored jobs that wait directly behind the job at `offset` for its record key, if any. */
+  /** Returns the backlog whose front is the job at `offset`, if any. */
   behind(offset: number): KeyBacklog | undefined {
     const keyHash = this.#byFront.get(offset);
     if (keyHash === undefined) return undefined;
@@ -99,10 +92,7 @@ export class KeyBacklogs {
     return this.#keys.spill(pages) + this.#byFront.spill(pages);
   }
 
-  /**
-   * The Unix time since which no job of a record key was delivered, if so many wait for it that they are stored
-   * compactly; otherwise Infinity.
-   */
+  /** The Unix time since which no job of a key was delivered, if it has a backlog; otherwise Infinity. */
   stalledSinceMs(keyHash: number): number {
     return this.#keys.get(keyHash)?.servedMs ?? Number.POSITIVE_INFINITY;
   }
@@ -113,9 +103,8 @@ export class KeyBacklogs {
   }
 
   /**
-   * Adds a job to the backlog of jobs that wait for its record key, which may be a new one.
-   * @returns true if the job must be stored in compact (packed) form, and false if it is the backlog's first job
-   * and must stay in the job index.
+   * Adds a job to its key's backlog, which may be a new one.
+   * @returns true if the job must be packed, and false if it is the backlog's front and must stay in the job index.
    */
   add({ offset, keyHash, priority }: Job, nowMs: number): boolean {
     const key: BackedUpKey = this.#keys.get(keyHash) ?? { backlogs: [], servedMs: nowMs };
@@ -139,10 +128,7 @@ export class KeyBacklogs {
     return true;
   }
 
-  /**
-   * Removes and returns the number of the first block (range of 256 offsets) in which a record key has compactly
-   * stored waiting jobs. If there is none, it deletes the key's backlog.
-   */
+  /** Removes and returns the number of a backlog's first block. If there is none, it deletes the backlog. */
   takeBlock(backlog: KeyBacklog): number | undefined {
     this.blockBytes -= backlog.blocks.bytes;
     const block = backlog.blocks.pop();

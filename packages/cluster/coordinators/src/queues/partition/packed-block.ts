@@ -1,6 +1,6 @@
-// The compact (packed) form of the delayed and blocked jobs in one block of 256 offsets. It is the same in memory
-// and in the stored state. Each job is a row, which holds each field as its distance from the block's lowest value,
-// in as few bytes as the block needs. Layout: docs/formats/queue-state.md.
+// The encoding of one block's packed jobs (see `PackedJobs`). It is the same in memory and in the stored state.
+// Each job is a row, which holds each field as its distance from the block's lowest value, in as few bytes as the
+// block needs. Layout: docs/formats/queue-state.md.
 
 import { blockOffsets, hasPlace, isReopened, type Job } from "./job-rows.ts";
 import type { JobRules, RetryRules } from "./job-rules.ts";
@@ -8,16 +8,11 @@ import type { JobRules, RetryRules } from "./job-rules.ts";
 export interface PackedJob {
   readonly job: Job;
   readonly rules: RetryRules | undefined;
-  /**
-   * Whether the job should keep its result, but the coordinator starts to track it only when it leaves the compact
-   * (packed) form.
-   */
+  /** Whether the job should keep its result, but the coordinator tracks it only once it is unpacked. */
   readonly isUnregistered: boolean;
 }
 
-/**
- * The format version of a stored block that starts with waiting jobs in compact (packed) form.
- */
+/** The format version of a stored block that starts with packed jobs. */
 export const packedVersion = 5;
 
 const bitmapAt = 1;
@@ -25,24 +20,24 @@ const fieldsAt = bitmapAt + blockOffsets / 8;
 const hasBase = 128;
 const widthMax = 7;
 /**
- * The number that is added to a job's retry option (at least -1) in the compact (packed) encoding, so that 0 can
- * stand for an absent option.
+ * The number that is added to a job's retry option (at least -1) in the packed encoding, so that 0 can stand for an
+ * absent option.
  */
 const optionBias = 2;
 const tracking = { none: 0, registered: 1, unregistered: 2 };
-/** The bit in the compact (packed) encoding of a job which says that it is due, but waits for its record key. */
+/** The bit in the packed encoding of a job which says that it is due, but waits for its record key. */
 const blockedFlag = 4;
 /**
- * The factor by which a job's delivery count is multiplied in the compact (packed) encoding, so that it can share
- * one field with the flags in the lower bits.
+ * The factor by which a job's delivery count is multiplied in the packed encoding, so that it can share one field
+ * with the flags in the lower bits.
  */
 const deliveryFactor = 8;
-/** The bit in the compact (packed) encoding of a job that stands for `keepsKeyPlace`. It lies above any delivery count. */
+/** The bit in the packed encoding of a job that stands for `keepsKeyPlace`. It lies above any delivery count. */
 const keyPlaceFlag = 2 ** 18;
 
 /**
- * The functions that compute each field of a job in the compact (packed) encoding, in their stored order. Each
- * field is a safe integer.
+ * The functions that compute each field of a job in the packed encoding, in their stored order. Each field is a safe
+ * integer.
  */
 const fields: readonly ((packed: PackedJob) => number)[] = [
   ({ job }) => job.dueMs,
@@ -60,16 +55,16 @@ const fields: readonly ((packed: PackedJob) => number)[] = [
 ];
 
 /**
- * Whether a waiting job may be stored in the compact (packed) form: it was never delivered, does not expire before
- * it is due, and no other job depends on it.
+ * Whether a waiting job may be packed: it was never delivered, does not expire before it is due, and no other job
+ * depends on it.
  */
 export function isPackable(job: Job, rules: JobRules | undefined): boolean {
   return !hasPlace(job) && isPackableRetry(job, rules);
 }
 
 /**
- * Whether a waiting job may be stored in the compact (packed) form, as for `isPackable`, but even if it has been
- * delivered or postponed. A job whose lock has expired is excluded, because its worker may still acknowledge it.
+ * Whether a waiting job may be packed, as for `isPackable`, but even if it has been delivered or postponed. A job
+ * whose lock has expired is excluded, because its worker may still acknowledge it.
  */
 export function isPackableRetry(job: Job, rules: JobRules | undefined): boolean {
   if (job.excused > 0 || isReopened(job)) return false;
@@ -79,7 +74,7 @@ export function isPackableRetry(job: Job, rules: JobRules | undefined): boolean 
 }
 
 /**
- * Encodes the waiting jobs of one block (range of 256 offsets) in the compact (packed) form, into a new buffer.
+ * Packs the jobs of one block into a new buffer, which {@link PackedBlock} reads.
  * @param jobs at least one, in offset order. Each must be delayed or blocked, and pass `isPackableRetry`.
  */
 export function packJobs(jobs: readonly PackedJob[]): Uint8Array {
@@ -111,7 +106,7 @@ export function packJobs(jobs: readonly PackedJob[]): Uint8Array {
   return bytes;
 }
 
-/** Whether the stored block of jobs that covers `offset` has a job there in the compact (packed) form. */
+/** Whether the stored block that covers `offset` has a packed job there. */
 export function hasPackedJob(bytes: Uint8Array, offset: number): boolean {
   const position = offset % blockOffsets;
   return bytes[0] === packedVersion && (bytes[bitmapAt + (position >> 3)]! & (1 << (position & 7))) !== 0;
@@ -122,17 +117,11 @@ function flip(bytes: Uint8Array, offset: number): void {
   bytes[bitmapAt + (position >> 3)]! ^= 1 << (position & 7);
 }
 
-/**
- * Reads the waiting jobs that a stored block of 256 offsets holds in compact (packed) form, one row per job. It
- * never changes the bytes, so they can be shared.
- */
+/** Reads the packed jobs of one block, one row per job. It never changes the bytes, so they can be shared. */
 export class PackedBlock {
-  /** The offsets of the block's compactly stored jobs, ascending. A job's index here is its row number. */
+  /** The offsets of the block's packed jobs, ascending. A job's index here is its row number. */
   readonly offsets: number[] = [];
-  /**
-   * The length of the block's compactly stored (packed) jobs, in bytes. The block's other jobs follow, if it has
-   * any.
-   */
+  /** The length of the block's packed jobs, in bytes. The block's other jobs follow, if it has any. */
   readonly byteLength: number;
   readonly #bytes: Uint8Array;
   readonly #columns: { readonly base: number; readonly width: number; readonly start: number }[] = [];
@@ -140,7 +129,7 @@ export class PackedBlock {
   #rowBytes = 0;
 
   /**
-   * Parses the header of the compactly stored (packed) jobs in one block of 256 offsets.
+   * Parses the header of the packed jobs in one block.
    * @throws {RangeError} if the bytes are malformed.
    */
   constructor(block: number, bytes: Uint8Array) {
@@ -180,8 +169,8 @@ export class PackedBlock {
   }
 
   /**
-   * The Unix time at which the job in this row must leave the compact (packed) form: when a delayed job is due, or
-   * a blocked one expires. Infinity if neither ever happens.
+   * The Unix time at which the job in this row must be unpacked: when a delayed job is due, or a blocked one expires.
+   * Infinity if neither ever happens.
    */
   unpackMs(row: number): number {
     return this.#field(row, 0) + (this.isBlocked(row) ? this.#field(row, 3) || Number.POSITIVE_INFINITY : 0);
@@ -237,10 +226,7 @@ export class PackedBlock {
     return this.offsets.map((_, row) => this.job(row));
   }
 
-  /**
-   * Returns a new encoding of the block's compactly stored (packed) jobs, without those in `rows`, which must
-   * ascend.
-   */
+  /** Returns a new encoding of the block's packed jobs, without those in `rows`, which must ascend. */
   without(rows: readonly number[]): Uint8Array {
     const bytes = new Uint8Array(this.byteLength - rows.length * this.#rowBytes);
     let from = 0;

@@ -1,5 +1,4 @@
-// The packed jobs of a partition: those that only wait for their due time or for their record key, in a compact
-// form. Each takes a few bytes, and only their blocks (ranges of 256 offsets) are indexed.
+// Holds a partition's packed jobs, and finds those that are due or next for their key.
 
 import { memberCodec } from "../spill/codecs.ts";
 import type { ScratchPages } from "../spill/scratch.ts";
@@ -11,8 +10,8 @@ import type { BlockNumbers } from "./void-blocks.ts";
 
 interface Block {
   /**
-   * The compact (packed) encoding of the waiting jobs in this block of offsets. The bytes are never changed in
-   * place, because a coordinator on the same node keeps the same ones.
+   * The block's packed jobs, as {@link PackedBlock} reads them. The bytes are never changed in place, because a
+   * coordinator on the same node keeps the same ones.
    */
   readonly bytes: Uint8Array;
   readonly size: number;
@@ -23,18 +22,18 @@ interface Block {
 
 const stepBlocks = 4_096;
 /**
- * The cost of re-encoding the compactly stored jobs of one block of offsets, as the number of jobs that could be
- * indexed in the same time.
+ * The cost of re-encoding the packed jobs of one block, as the number of jobs that could be indexed in the same time.
  */
 const rewriteCostJobs = 64;
 
+/**
+ * The *packed* jobs of a partition: jobs that only wait for their due time or their record key, and are kept outside
+ * the job index in a few bytes each. Only their blocks are indexed. A job must be unpacked to be delivered.
+ */
 export class PackedJobs {
   size = 0;
   blockedCount = 0;
-  /**
-   * The total size in bytes of the partition's packed jobs, which are delayed and blocked jobs kept in a compact
-   * form.
-   */
+  /** The total size in bytes of the partition's packed jobs. */
   bytes = 0;
   /** The part of `bytes` that is on disk. */
   spilledBytes = 0;
@@ -51,7 +50,7 @@ export class PackedJobs {
    * expires.
    */
   readonly #waiting = new SweptHeap((block, dueMs) => this.#blocks.peek(block)?.firstUnpackMs === dueMs);
-  /** The numbers of the blocks (ranges of 256 offsets) in which a compactly stored job has been found due. */
+  /** The numbers of the blocks in which a packed job has been found due. */
   readonly #due = new SpillBlockMap(memberCodec);
 
   get blockCount(): number {
@@ -59,8 +58,8 @@ export class PackedJobs {
   }
 
   /**
-   * The Unix time from which one of the compactly stored (packed) jobs may be due or expired, so that `takeDue`
-   * should be called; Infinity without jobs.
+   * The Unix time from which one of the packed jobs may be due or expired, so that `takeDue` should be called;
+   * Infinity without jobs.
    */
   get nextDueMs(): number {
     if (this.size === 0) return Number.POSITIVE_INFINITY;
@@ -81,10 +80,7 @@ export class PackedJobs {
     return this.#blocks.spill(pages) + this.#waiting.spill(pages) + this.#due.spill(pages);
   }
 
-  /**
-   * The number of the first block (range of 256 offsets) from `block` on that has compactly stored jobs; Infinity
-   * if there is none.
-   */
+  /** The number of the first block from `block` on that has packed jobs; Infinity if there is none. */
   nextBlock(block: number): number {
     return this.#blocks.ceiling(block);
   }
@@ -117,7 +113,7 @@ export class PackedJobs {
     return packed.hasPlace(row) ? packed.job(row).job : undefined;
   }
 
-  /** Copies of the jobs in one block (range of 256 offsets) that have a key, and for which `hasPlace` is true. */
+  /** Copies of the jobs in one block that have a key, and for which `hasPlace` is true. */
   placedIn(block: number): Job[] {
     const { bytes, hasPlaced } = this.#blocks.peek(block) ?? {};
     if (!hasPlaced) return [];
@@ -128,7 +124,7 @@ export class PackedJobs {
     return jobs;
   }
 
-  /** Stores waiting jobs in the compact (packed) form. They must be in offset order and pass `isPackableRetry`. */
+  /** Packs jobs, which must be in offset order and pass `isPackableRetry`. */
   add(jobs: readonly PackedJob[]): void {
     for (let start = 0, end = 0; start < jobs.length; start = end) {
       const block = blockOf(jobs[start]!.job.offset);
@@ -138,10 +134,7 @@ export class PackedJobs {
     }
   }
 
-  /**
-   * Replaces the compactly encoded jobs of one block (range of 256 offsets), or deletes them if `bytes` is
-   * undefined. The bytes are kept, not copied.
-   */
+  /** Replaces the packed jobs of one block, or deletes them if `bytes` is undefined. The bytes are kept, not copied. */
   set(block: number, bytes: Uint8Array | undefined): void {
     const before = this.#blocks.get(block);
     const wasWaiting = !this.#due.delete(block);
@@ -175,10 +168,7 @@ export class PackedJobs {
     return jobs;
   }
 
-  /**
-   * Removes and returns the jobs in one block (range of 256 offsets) that wait for this record key and have this
-   * priority.
-   */
+  /** Removes and returns the jobs in one block that wait for this record key and have this priority. */
   takeBlocked(block: number, keyHash: number, priority: number): PackedJob[] {
     const jobs: PackedJob[] = [];
     const isTaken = (packed: PackedBlock, row: number) =>
@@ -201,7 +191,7 @@ export class PackedJobs {
   }
 
   /**
-   * Removes up to about `limit` due jobs that `accepts` selects, from `firstBlock` (a range of 256 offsets) on.
+   * Removes up to about `limit` due jobs that `accepts` selects, from `firstBlock` on.
    * @returns the jobs in ascending order, and the block at which to continue, or undefined after the last.
    */
   takeDueFrom(
@@ -223,7 +213,7 @@ export class PackedJobs {
   }
 
   /**
-   * Makes the retries in one block (range of 256 offsets) due `byMs` earlier.
+   * Makes the retries in one block due `byMs` earlier.
    * @returns the number of jobs that it has encoded again.
    */
   hastenRetries(block: number, byMs: number): number {

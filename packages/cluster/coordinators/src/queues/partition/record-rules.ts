@@ -19,15 +19,15 @@ export interface RecordRules extends RetryRules {
   /** The Unix time by which a debounced job is due, however often it is replaced. */
   readonly dueByMs?: number | undefined;
   readonly flow?: FlowNode | undefined;
-  /** The offset of the job's first record, if this record is a dead letter that was sent back to the queue. */
+  /** The offset of the job's first record, if this record is a redriven dead letter. */
   readonly origin?: number | undefined;
 }
 
 export interface RuleContext {
   readonly hash: (id: Uint8Array) => JobIdHash;
   /**
-   * Parses the header in which a resent dead letter names its job's original offset. Undefined unless
-   * the dead letter was sent back to the queue and partition that it came from.
+   * Parses the header in which a redriven dead letter names its job's original offset. Undefined unless the dead
+   * letter was sent back to the queue and partition that it came from.
    */
   readonly originOf: (text: string) => number | undefined;
 }

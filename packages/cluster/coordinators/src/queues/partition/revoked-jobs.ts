@@ -33,10 +33,7 @@ export class RevokedJobs {
     return this.#blocks.keys();
   }
 
-  /**
-   * The cancelled or purged jobs that still have a lock in one range of offsets (numbered by `blockOf`),
-   * in no particular order.
-   */
+  /** The cancelled or purged jobs that still have a lock in one block, in no particular order. */
   inBlock(block: number): RevokedJob[] {
     return [...(this.#blocks.get(block)?.values() ?? [])];
   }

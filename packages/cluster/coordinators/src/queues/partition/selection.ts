@@ -48,10 +48,7 @@ export function nextFollower(index: KeyedJobs, { owner, offsets }: NonNullable<S
   return undefined;
 }
 
-/**
- * Whether jobs of this record key have just left the compact (packed) form and are not in its waiting list yet, so
- * that the key's next job is unknown.
- */
+/** Whether jobs of this key were just unpacked and are not in its line yet, so that its next job is unknown. */
 function hasReadyBacklog({ backlogs, table }: KeyedJobs, keyHash: number): boolean {
   for (const { frontOffset } of backlogs.ofKey(keyHash)) if (table.get(frontOffset)!.state === "ready") return true;
   return false;
