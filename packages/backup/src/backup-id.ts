@@ -1,7 +1,7 @@
 // Chooses a new backup's id. The order of the ids decides which backup is the latest, and which ones expire, so it
 // must not depend on the clocks of the machines that took them.
 
-import { epochDaysOf, ignoring, logTimeOf, roundedDuration } from "@varve/model";
+import { epochDaysOf, ignoring, logTimeOf, roundedDuration, toHex } from "@varve/model";
 import type { Manifest } from "./manifest.ts";
 import type { Repository } from "./repository.ts";
 
@@ -22,7 +22,7 @@ export async function nextBackupId(
   { installationId, timeMs }: Pick<Manifest, "installationId" | "timeMs">,
   signal: AbortSignal,
 ): Promise<ChosenId> {
-  const suffix = Array.from(repository.ports.entropy.bytes(2), (byte) => byte.toString(16).padStart(2, "0")).join("");
+  const suffix = toHex(repository.ports.entropy.bytes(2));
   const idAt = (atMs: number) => `${logTimeOf(atMs, 0).slice(0, 23).replace(/[-:.]/g, "")}Z-${suffix}`;
   for (const id of earlierIds.filter((one) => timeOfId(one) >= timeMs).reverse()) {
     const earlier = await repository.getManifest(id, signal).catch(ignoring("CORRUPT_MESSAGE"));

@@ -3,7 +3,7 @@
 // lacks.
 
 import type { LogExtent } from "@varve/api";
-import { catalogTopicName, type Offset, type PartitionId } from "@varve/model";
+import { catalogTopicName, decodeUtf8, type Offset, type PartitionId } from "@varve/model";
 import { lastOffsetOf, readRecords } from "@varve/record";
 import { release } from "@varve/runtime";
 import { batchPositions } from "./chunk.ts";
@@ -18,7 +18,6 @@ import { isInternalTopic } from "./topic-kinds.ts";
 const schemaTables = ["schemas", "pulsar-schemas"];
 const entryType = 0;
 const readBytes = 1_048_576;
-const decoder = new TextDecoder();
 
 /**
  * Moves a backup's end offsets in the catalog topic (which stores the schemas) forward, to include
@@ -81,5 +80,5 @@ async function endOfSchemas(
 function tableOf(key: Uint8Array | null): string | undefined {
   if (key === null) return undefined;
   const fields = new DataView(key.buffer, key.byteOffset, key.length);
-  return fields.getInt16(0) === entryType ? decoder.decode(key.subarray(4, 4 + fields.getInt16(2))) : undefined;
+  return fields.getInt16(0) === entryType ? decodeUtf8(key.subarray(4, 4 + fields.getInt16(2))) : undefined;
 }

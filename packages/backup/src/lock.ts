@@ -1,7 +1,7 @@
 // Keeps a removal from deleting the chunks that a running backup or restore uses. Not every
 // store has conditional writes, so each side writes its own lock, and then looks for those of the other.
 
-import { ClusterError, failureOf, uuidToText } from "@varve/model";
+import { ClusterError, encodeUtf8, failureOf, uuidToText } from "@varve/model";
 import { anySignal, sleep } from "@varve/runtime";
 import type { Repository } from "./repository.ts";
 import type { TransferOptions } from "./transfer.ts";
@@ -17,7 +17,7 @@ const renewalMs = 60_000;
  * margin, its holder considers it lost after half that time.
  */
 export const lockLapseMs = 600_000;
-const content = new TextEncoder().encode("A lock of a varve backup command. It lapses after ten minutes.\n");
+const content = encodeUtf8("A lock of a varve backup command. It lapses after ten minutes.\n");
 const releaseMsMax = 5_000;
 /**
  * The duration from which a write of the backup store's lock object is assumed to have been retried.

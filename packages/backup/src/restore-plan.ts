@@ -1,7 +1,14 @@
 // Decides which topics a restore creates, with which names, settings and epochs.
 
 import type { ExportedTopic, MetadataExport, RestoredTopicSpec } from "@varve/api";
-import { ClusterError, isHistoryKey, isManagedTopicKey, listFirst, throttledReplicasTable } from "@varve/model";
+import {
+  ClusterError,
+  encodeUtf8,
+  isHistoryKey,
+  isManagedTopicKey,
+  listFirst,
+  throttledReplicasTable,
+} from "@varve/model";
 import { murmur2 } from "@varve/record";
 import { type Gap, gapsOf, lossWarnings, type PartitionLoss, stateConsequences } from "./losses.ts";
 import type { BackedUpTopic, Manifest } from "./manifest.ts";
@@ -150,7 +157,7 @@ function specOf(
 function fingerprintOf({ topic, name, replicationFactor, config = {} }: PlanOptions, gaps: readonly Gap[]): string {
   const ranges = gaps.map((gap) => [gap.topic, gap.partition, gap.firstOffset, gap.lastOffset]);
   const text = JSON.stringify([topic, name, replicationFactor, Object.entries(config).sort(), ...ranges]);
-  return (murmur2(new TextEncoder().encode(text)) >>> 0).toString(16);
+  return (murmur2(encodeUtf8(text)) >>> 0).toString(16);
 }
 
 /**

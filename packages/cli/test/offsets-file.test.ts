@@ -34,6 +34,7 @@ test.each([
   ["entry 1: the offset", '[{"topic":"orders","partition":0,"offset":null}]'],
   ["entry 1: the topic", "[null]"],
   ["not a text file", gzipSync("orders 0 1")],
+  ["in Latin-1", Buffer.from('[{"topic":"a","partition":0,"offset":1,"metadata":"Zürich"}]', "latin1")],
   ["at most 10000 entries", Array.from({ length: 10_001 }, (_, partition) => `orders ${partition} 0`).join("\n")],
 ])("rejects with: %s", (message, content) => {
   expect(() => parse(content)).toThrow(message);

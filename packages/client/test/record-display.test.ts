@@ -52,3 +52,13 @@ test("console.log shows text, also inside other objects", () => {
   expect(shown).toContain("{ key: 'trace', value: 't1' }");
   expect(shown).toContain("deliveryCount: 3");
 });
+
+test("a key, a value and a header keep a leading byte order mark, which json() skips", () => {
+  const marked = new ConsumerRecord("orders", 0, toOffset(0), 0, bytes("\ufeffk"), bytes('\ufeff{"n":1}'), [
+    { key: "trace", value: bytes("\ufefft1") },
+  ]);
+  expect(marked.keyText()).toBe("\ufeffk");
+  expect(marked.text()).toBe('\ufeff{"n":1}');
+  expect(marked.header("trace")).toBe("\ufefft1");
+  expect(marked.json()).toEqual({ n: 1 });
+});

@@ -2,6 +2,7 @@
 // Layout: the header's hash and a newline, the JSON header and a newline, then the step's chunks.
 
 import type { Varve } from "@varve/client";
+import { decodeUtf8, encodeUtf8 } from "@varve/model";
 import { byteLengthOf, ignoreMissingFile } from "@varve/runtime";
 import { type Directory, openOrCreate, type ReplayPorts, writeAt } from "./context.ts";
 import { ReplayError } from "./error.ts";
@@ -142,7 +143,7 @@ export async function stageCheckpoint(
   const file = await openOrCreate(directory, temporaryName);
   try {
     let position = 0;
-    for (const bytes of [new TextEncoder().encode(`${new Hash().text(header).value}\n${header}\n`), ...step.chunks]) {
+    for (const bytes of [encodeUtf8(`${new Hash().text(header).value}\n${header}\n`), ...step.chunks]) {
       writeAt(file, bytes, position);
       position += bytes.length;
     }
@@ -189,7 +190,7 @@ async function readCheckpoint(directory: Directory, path: string, varve?: Varve)
   await file.read(bytes, 0).finally(() => file.close());
   const unusable = (why: string) => new ReplayError("stale", `the checkpoint in ${path} ${why}`);
   let position = bytes.indexOf(newline, bytes.indexOf(newline) + 1) + 1;
-  const [hash, header = ""] = new TextDecoder().decode(bytes.subarray(0, position)).split("\n");
+  const [hash, header = ""] = decodeUtf8(bytes.subarray(0, position)).split("\n");
   if (hash !== String(new Hash().text(header).value)) throw unusable("is corrupt");
   const { version, reducedFrom, timedFrom, target, chunks: entries, ...rest } = JSON.parse(header) as Header;
   if (version !== formatVersion) throw unusable("was written by a newer version of Varve");

@@ -3,6 +3,7 @@
 import type { ASTNode, Environment } from "@marcbachmann/cel-js";
 import { ClusterError, type DecodedField, type DecodedRecord, type DecodeNeeds, type RecordView } from "@varve/client";
 import { decodedSize } from "@varve/client/tooling";
+import { decodeUtf8, withoutBom } from "@varve/model";
 import { parseJsonExactly, schemaIdOf } from "@varve/record";
 import { parseWithRe2 } from "./filter-regex.ts";
 import { methodCalls, nodesOf, useStoredBytes } from "./filter-syntax.ts";
@@ -193,10 +194,9 @@ const arithmetic: Readonly<Record<string, (left: number, right: number) => numbe
 };
 
 const notJson = new Error("the value is not JSON");
-const decoder = new TextDecoder();
 
 function decode(bytes: Uint8Array | null): string | null {
-  return bytes === null ? null : decoder.decode(bytes);
+  return bytes === null ? null : decodeUtf8(bytes);
 }
 
 /** A key or value as a reader sees it: JSON if its schema has decoded it, and otherwise its text. */
@@ -239,7 +239,9 @@ class Variables {
   get value(): unknown {
     const field = this.#decoded.value;
     this.#value ??=
-      field === undefined || field.error !== undefined ? parseJson(this.text ?? "null") : fromDecoded(field);
+      field === undefined || field.error !== undefined
+        ? parseJson(withoutBom(this.text ?? "null"))
+        : fromDecoded(field);
     return this.#value;
   }
 

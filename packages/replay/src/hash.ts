@@ -1,7 +1,7 @@
 // A fast 53-bit hash for record fingerprints and replay ids. It is not cryptographic.
 // Checkpoint directories are named by it, so its results must not change.
 
-const encoder = new TextEncoder();
+import { encodeUtf8 } from "@varve/model";
 
 export class Hash {
   #low = 0x243f6a88;
@@ -26,7 +26,7 @@ export class Hash {
   }
 
   text(text: string): this {
-    return this.bytes(encoder.encode(text));
+    return this.bytes(encodeUtf8(text));
   }
 
   get value(): number {

@@ -20,6 +20,8 @@ function record(value: string | null): RecordView {
 test.each([
   ["value.total > 100", '{"total":100.5}', true],
   ["value.total > 100", '{"total":100}', false],
+  ["value.total > 100", '\ufeff{"total":101}', true],
+  ['text == "paid"', "\ufeffpaid", false],
   ['keyText == "c42" && valueText == ""', null, true],
   ["value.total == 100 && value.total in [1, 100]", '{"total":100}', true],
   ["value.total * 2 + 1 == 7 && value.total % 2 == 1 && 6 / value.total == 2", '{"total":3}', true],

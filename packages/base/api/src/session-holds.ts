@@ -1,7 +1,7 @@
 // The catalog table in which MQTT nodes keep retention behind the absent sessions that wait for a reader.
 // This is a stored format: docs/formats/mqtt-sessions.md.
 
-import type { NodeId } from "@varve/model";
+import { decodeJson, encodeJson, type NodeId } from "@varve/model";
 import type { CatalogApi, CatalogEntry, CatalogTable } from "./catalog.ts";
 
 export const sessionHoldTable: CatalogTable = {
@@ -29,7 +29,7 @@ export interface StoredSessionHold extends SessionHold {
 }
 
 export function encodeSessionHold({ nodeId, nodes, offsets }: SessionHold): Pick<CatalogEntry, "key" | "value"> {
-  return { key: `${nodeId}/${nodes.join(",")}`, value: new TextEncoder().encode(JSON.stringify([...offsets])) };
+  return { key: `${nodeId}/${nodes.join(",")}`, value: encodeJson([...offsets]) };
 }
 
 /**
@@ -42,7 +42,7 @@ export async function listSessionHolds(catalog: CatalogApi, signal: AbortSignal)
     const { entries, more } = await catalog.list(sessionHoldTable, { after: holds.at(-1)?.entry.key }, signal);
     for (const entry of entries) {
       const [nodeId, ...nodes] = entry.key.split(/[/,]/).map(Number) as NodeId[];
-      const offsets: HeldOffsets = new Map(JSON.parse(new TextDecoder().decode(entry.value)));
+      const offsets: HeldOffsets = new Map(decodeJson(entry.value));
       holds.push({ nodeId: nodeId!, nodes, offsets, entry });
     }
     if (!more) return holds;

@@ -1,7 +1,7 @@
 // The claim on a topic whose creating queue was deleted. It orders the topic's deletion against queues that begin
 // to use it. This is a stored format: docs/formats/named-queues.md.
 
-import type { TopicId } from "@varve/model";
+import { decodeJson, encodeJson, type TopicId } from "@varve/model";
 import type { CatalogApi, CatalogEntry, CatalogTable } from "./catalog.ts";
 
 /**
@@ -26,11 +26,11 @@ export interface TopicClaim {
 }
 
 export function encodeTopicClaim({ state, left }: TopicClaim): Uint8Array {
-  return new TextEncoder().encode(JSON.stringify({ state, left }));
+  return encodeJson({ state, left });
 }
 
 export function decodeTopicClaim({ value }: CatalogEntry): TopicClaim {
-  return JSON.parse(new TextDecoder().decode(value)) as TopicClaim;
+  return decodeJson<TopicClaim>(value);
 }
 
 /**

@@ -15,9 +15,6 @@ interface AbortController {
 declare var AbortController: { new (): AbortController };
 declare var AbortSignal: { any(signals: Iterable<AbortSignal>): AbortSignal; abort(reason?: unknown): AbortSignal };
 
-declare function btoa(latin1: string): string;
-declare function atob(base64: string): string;
-
 interface TextEncoder {
   encode(text: string): Uint8Array<ArrayBuffer>;
   encodeInto(text: string, into: Uint8Array): { read: number; written: number };

@@ -1,8 +1,7 @@
 // Legal topic names and group ids for the names that clients of other systems choose. They are stored.
 
+import { encodeJson } from "./text.ts";
 import { topicNameProblem } from "./topic-name.ts";
-
-const encoder = new TextEncoder();
 
 /**
  * Returns the legal topic or group names that can stand for `wanted`, best first: itself if it is legal, and its
@@ -26,7 +25,6 @@ export function hashedName(name: string, identity: readonly unknown[]): string {
 /** Returns the 64-bit FNV-1a hash of `parts` as JSON, in hexadecimal. */
 export function digestOf(parts: readonly unknown[]): string {
   let hash = 0xcbf29ce484222325n;
-  for (const byte of encoder.encode(JSON.stringify(parts)))
-    hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
+  for (const byte of encodeJson(parts)) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
   return hash.toString(16).padStart(16, "0");
 }

@@ -4,6 +4,7 @@
 import { ClusterError } from "./errors.ts";
 import { tryParseJson } from "./json.ts";
 import { compileSelector } from "./selector/selector.ts";
+import { decodeUtf8 } from "./text.ts";
 
 /**
  * A job filter on one field of a record: the last header named `header`, or by default the key. Every given
@@ -51,7 +52,6 @@ export const listedItemsMax = 32;
 
 /** How many leading bytes of a header or key a filter tests. It is more than any text in a filter can have. */
 const comparedBytesMax = 65_536;
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 type FieldTest = (text: string) => boolean;
 
@@ -114,7 +114,7 @@ export function listedItemsOf(text: string): string[] {
 
 /** Decodes a key or header value to the text that filters test: its first `comparedBytesMax` bytes, as UTF-8. */
 export function comparedTextOf(bytes: Uint8Array): string {
-  return decoder.decode(bytes.subarray(0, comparedBytesMax));
+  return decodeUtf8(bytes.subarray(0, comparedBytesMax));
 }
 
 function compile(filter: unknown, depth: number): JobPredicate {

@@ -1,7 +1,7 @@
 // Subjects and the headers that all protocols share. This is a stored format: docs/formats/messages.md.
 
 import { type ProtocolName, protocols } from "./protocols.ts";
-import { bytesOfLatin1, latin1Of } from "./text.ts";
+import { bytesOfLatin1, decodeUtf8, encodeUtf8, latin1Of } from "./text.ts";
 
 /**
  * A message's subject: an MQTT topic, a NATS subject, a Redis channel or a record's key. The string has one
@@ -68,7 +68,7 @@ export function bytesOfSubject(subject: Subject): Uint8Array {
 }
 
 export function subjectOfText(text: string): Subject {
-  return /^[ -~]*$/.test(text) ? text : subjectOfBytes(new TextEncoder().encode(text));
+  return /^[ -~]*$/.test(text) ? text : subjectOfBytes(encodeUtf8(text));
 }
 
 /**
@@ -76,5 +76,5 @@ export function subjectOfText(text: string): Subject {
  * another subject.
  */
 export function textOfSubject(subject: Subject): string {
-  return new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytesOfSubject(subject));
+  return decodeUtf8(bytesOfSubject(subject));
 }

@@ -5,6 +5,7 @@
 import {
   ClusterError,
   type Compression,
+  decodeUtf8,
   type FlowNode,
   joinBytes,
   parseFlowNode,
@@ -65,7 +66,6 @@ export const placeBoundHeaders: readonly string[] = Object.entries(queueHeaders)
 
 /** A prefix that makes a job's flow header malformed on purpose, so that a queue dead-letters the job. */
 const partialPrefix = "partial ";
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const encoder = new TextEncoder();
 
 /**
@@ -76,7 +76,7 @@ const encoder = new TextEncoder();
 export function flowNodeOf({ headers }: Pick<Content, "headers">): FlowNode | undefined {
   const header = lastHeader(headers, queueHeaders.flow);
   if (!header?.value || lastHeader(headers, queueHeaders.origin) !== undefined) return undefined;
-  return parseFlowNode(decoder.decode(header.value));
+  return parseFlowNode(decodeUtf8(header.value));
 }
 
 /**
@@ -102,7 +102,7 @@ export function comparableHeaders(headers: readonly RecordHeader[]): readonly Re
   return headers.map((header) => {
     const { key, value } = header;
     if (key === queueHeaders.onlyGroupScope) return { key, value: null };
-    const isOrphaned = key === queueHeaders.flow && value && isOrphanedFlow(decoder.decode(value));
+    const isOrphaned = key === queueHeaders.flow && value && isOrphanedFlow(decodeUtf8(value));
     return isOrphaned ? { key, value: value.subarray(partialPrefix.length) } : header;
   });
 }
@@ -130,7 +130,7 @@ export function* translateBatches(
     for (const value of [queueHeaders.onlyGroupScope, queueHeaders.origin].map(
       (name) => lastHeader(headers, name)?.value,
     ))
-      if (value && decoder.decode(value).startsWith(copy.from)) encoder.encodeInto(copy.to, value);
+      if (value && decodeUtf8(value).startsWith(copy.from)) encoder.encodeInto(copy.to, value);
     return true;
   };
   function* hasMark(batch: Uint8Array): Steps<boolean> {

@@ -1,6 +1,7 @@
 // Builds a record's idempotency key, which stays the same across redeliveries, redrives and copies of its cluster.
 // Design: docs/decisions/0055-mirrors.md.
 
+import { decodeUtf8, encodeUtf8 } from "@varve/model";
 import { murmur2 } from "./murmur2.ts";
 import type { LogRecord } from "./read-records.ts";
 import { scopeOf } from "./redrive-mark.ts";
@@ -27,8 +28,6 @@ const originHeader = "varve.queue.origin";
 const rowIdHeader = "varve.outbox.id";
 /** The header by which a repair gives a record a new idempotency key. It is added on delivery, with the repair's id. */
 export const repairHeader = "varve.repair";
-const decoder = new TextDecoder();
-const encoder = new TextEncoder();
 
 /**
  * Builds a record's idempotency key. The key is the same for a record and its redriven copies. It differs for a
@@ -37,11 +36,11 @@ const encoder = new TextEncoder();
  */
 export function idempotencyKeyOf(record: Content & RecordOrigin, topicId: string): string {
   const scope = scopeOf(record, topicId);
-  const hashOf = (text: string) => (murmur2(encoder.encode(text)) >>> 0).toString(16).padStart(8, "0");
+  const hashOf = (text: string) => (murmur2(encodeUtf8(text)) >>> 0).toString(16).padStart(8, "0");
   const repairId = record.headers.findLast(({ key }) => key === repairHeader)?.value;
-  const suffix = repairId ? `:${hashOf(decoder.decode(repairId))}` : "";
+  const suffix = repairId ? `:${hashOf(decodeUtf8(repairId))}` : "";
   const rowId = record.headers.find(({ key }) => key === rowIdHeader)?.value;
-  if (rowId?.length === 36) return `${topicId}:${decoder.decode(rowId)}:${hashOf(scope)}${suffix}`;
+  if (rowId?.length === 36) return `${topicId}:${decodeUtf8(rowId)}:${hashOf(scope)}${suffix}`;
   const { partition, offset, timestamp } = redrivenOriginOf(record, scope) ?? record;
   return `${topicId}:${partition}:${offset}:${hashOf(`${scope} ${timestamp}`)}${suffix}`;
 }
@@ -65,7 +64,7 @@ export function redrivenFrom(record: Content, topicId: string): RecordOrigin | u
 function redrivenOriginOf({ headers }: Content, scope: string): RecordOrigin | undefined {
   for (const { key, value } of headers) {
     if (key !== originHeader || value === null) continue;
-    const match = /^(\S+) (\d{1,10}) (\d{1,16}) (-?\d{1,16})$/.exec(decoder.decode(value));
+    const match = /^(\S+) (\d{1,10}) (\d{1,16}) (-?\d{1,16})$/.exec(decodeUtf8(value));
     if (match?.[1] === scope)
       return { partition: Number(match[2]), offset: Number(match[3]), timestamp: Number(match[4]) };
   }

@@ -1,6 +1,6 @@
 // Predicts from a topic's settings whether the broker would reject a record, before it is in a batch.
 
-import type { Failure, TopicConfig } from "@varve/model";
+import { encodeUtf8, type Failure, type TopicConfig } from "@varve/model";
 import type { RecordField } from "./batch-builder.ts";
 
 type Field = RecordField | undefined;
@@ -25,7 +25,6 @@ export type RuleConfig = Pick<
 /** Upper bounds on the bytes that encoding adds to a batch of one record, and to each record header. */
 const batchOverheadBytes = 82;
 const headerOverheadBytes = 10;
-const encoder = new TextEncoder();
 
 export class RecordRules {
   readonly #config: RuleConfig;
@@ -84,5 +83,5 @@ function boundOf(field: Field): number {
 }
 
 function byteLengthOf(field: Field): number {
-  return (typeof field === "string" ? encoder.encode(field) : field)?.length ?? 0;
+  return (typeof field === "string" ? encodeUtf8(field) : field)?.length ?? 0;
 }

@@ -1,7 +1,7 @@
 // Regroups the pieces of a decompressed batch at record boundaries, so that a reader holds one piece
 // or one record at a time.
 
-import { type Codec, type Compression, DecompressionError } from "@varve/model";
+import { type Codec, type Compression, DecompressionError, joinBytes } from "@varve/model";
 import { decompressedBytesMax } from "./decompressed-size.ts";
 import { readVarint, VarintError } from "./varint.ts";
 
@@ -32,7 +32,7 @@ export function* recordWindows(pieces: Iterable<Uint8Array>): Generator<Uint8Arr
   let size = 0;
   let filled = 0;
   for (const piece of pieces) {
-    let rest = head.length === 0 ? piece : join(head, piece);
+    let rest = head.length === 0 ? piece : joinBytes([head, piece]);
     head = noBytes;
     while (rest.length > 0) {
       if (filled < size) {
@@ -78,11 +78,4 @@ function findWholeRecords(bytes: Uint8Array): { end: number; nextSize?: number }
     if (bytes.length - end >= lengthBytesMax) return { end: bytes.length };
   }
   return { end };
-}
-
-function join(head: Uint8Array, piece: Uint8Array): Uint8Array {
-  const joined = new Uint8Array(head.length + piece.length);
-  joined.set(head);
-  joined.set(piece, head.length);
-  return joined;
 }

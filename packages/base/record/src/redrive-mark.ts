@@ -3,7 +3,7 @@
 // Applications forward headers. So the mark names the topic and the content that it was written for,
 // and means nothing on any other record. copied-records.ts moves it to a copy of the topic.
 
-import { queueHeaders, type TopicId } from "@varve/model";
+import { decodeUtf8, queueHeaders, type TopicId } from "@varve/model";
 import { murmur2 } from "./murmur2.ts";
 import type { LogRecord } from "./read-records.ts";
 
@@ -24,8 +24,6 @@ export interface RedriveMark {
  */
 export const consumerGroupHeader = "varve.queue.consumer";
 
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-
 export function redriveHeaders(record: Content, topicId: TopicId, groupId: string): [string, string][] {
   return [
     [queueHeaders.onlyGroup, groupId],
@@ -42,8 +40,8 @@ export function redriveMarkOf(record: Content & Pick<LogRecord, "headers">, topi
   const group = header(queueHeaders.onlyGroup);
   if (!group) return undefined;
   const scope = header(queueHeaders.onlyGroupScope);
-  if (scope && decoder.decode(scope) !== scopeOf(record, topicId)) return undefined;
-  return { groupId: decoder.decode(group), isScoped: Boolean(scope) };
+  if (scope && decodeUtf8(scope) !== scopeOf(record, topicId)) return undefined;
+  return { groupId: decodeUtf8(group), isScoped: Boolean(scope) };
 }
 
 /** Whether a redrive has put this record into this topic, for one group or queue. */

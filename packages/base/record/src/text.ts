@@ -1,9 +1,9 @@
 // UTF-8 encoding into a reusable buffer, and decoding. Both have a fast path for short ASCII
 // strings.
 
+import { decodeUtf8 } from "@varve/model";
+
 const encoder = new TextEncoder();
-// Preserves a leading byte order mark.
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** The longest strings for which a loop is faster than TextEncoder and TextDecoder. */
 const encodeLoopLengthMax = 40;
@@ -84,7 +84,7 @@ function readUtf8(bytes: Uint8Array, from: number, to: number): string {
     }
     if (at === to) return text;
   }
-  return decoder.decode(bytes.subarray(from, to));
+  return decodeUtf8(bytes.subarray(from, to));
 }
 
 const cachedNameBytesMax = 64;

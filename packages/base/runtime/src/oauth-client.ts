@@ -3,6 +3,8 @@
 // Providers disagree on how the secret is sent, and their discovery documents list the methods of all their clients, not
 // of one. So a request that is rejected for its client is repeated with the other methods, and the one that works is kept.
 
+import { encodeUtf8, toBase64 } from "@varve/model";
+
 /**
  * How a client sends its secret to an OAuth token endpoint. `basic` percent-encodes the id and the secret in the
  * header, as the RFC says. `unencoded-basic` does not, like Kafka by default. `form` puts them in the body.
@@ -68,8 +70,7 @@ export class OAuthClient {
 function authorizationOf(method: SecretMethod, { clientId, secret }: TokenRequest): string | undefined {
   if (method === "form") return undefined;
   const parts = method === "basic" ? [clientId, secret].map(encodeURIComponent) : [clientId, secret];
-  const bytes = new TextEncoder().encode(parts.join(":"));
-  return `Basic ${btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""))}`;
+  return `Basic ${toBase64(encodeUtf8(parts.join(":")))}`;
 }
 
 function rejectsClient({ status, text }: TokenResponse): boolean {

@@ -1,6 +1,7 @@
 // Parses a schema of any format. The result is plain data: no schema is ever compiled to code.
 
 import type { SchemaDependency, SchemaFormat } from "@varve/api";
+import { encodeUtf8 } from "@varve/model";
 import type { AvroType } from "./avro/avro-type.ts";
 import { type AvroFlaw, AvroParser } from "./avro/parse.ts";
 import type { JsonSchema } from "./json/json-schema-node.ts";
@@ -87,7 +88,7 @@ function rejectNewFlaws(flaws: readonly AvroFlaw[], predecessor: SchemaSource | 
 
 function checkSize(text: string, dependencies: readonly SchemaDependency[]): void {
   const { textBytesMax, referencesMax, totalCharactersMax } = schemaLimits;
-  if (text.length > textBytesMax || new TextEncoder().encode(text).length > textBytesMax)
+  if (text.length > textBytesMax || encodeUtf8(text).length > textBytesMax)
     throw invalidSchema(`the schema is larger than ${textBytesMax} bytes`);
   if (dependencies.length > referencesMax) throw invalidSchema(`the schema has more than ${referencesMax} references`);
   if (dependencies.reduce((sum, dependency) => sum + dependency.text.length, text.length) > totalCharactersMax)

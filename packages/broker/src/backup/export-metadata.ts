@@ -11,6 +11,7 @@ import {
 } from "@varve/metadata";
 import {
   countNodes,
+  encodeUtf8,
   growthPointCount,
   printValue,
   quotaEntityOf,
@@ -48,7 +49,7 @@ export function exportMetadata(image: MetadataImage, after: string): MetadataExp
   );
   const { clusterId = "", featureLevel, nextProducerId } = image;
   // The quorum id is a secret.
-  const installationId = (murmur2(new TextEncoder().encode(image.quorumId ?? "")) >>> 0).toString(16);
+  const installationId = (murmur2(encodeUtf8(image.quorumId ?? "")) >>> 0).toString(16);
   const nodeCount = countNodes(image.brokers.keys());
   return {
     clusterId,

@@ -1,7 +1,15 @@
 // Lists the ticks that a mirror or a restore has copied to a partition, one page per call, at its leader.
 
 import type { FoundTick, TickPage, TickQuery } from "@varve/api";
-import { ClusterError, epochMargin, type Offset, offsetZero, type PartitionId, scheduleHeaders } from "@varve/model";
+import {
+  ClusterError,
+  decodeUtf8,
+  epochMargin,
+  type Offset,
+  offsetZero,
+  type PartitionId,
+  scheduleHeaders,
+} from "@varve/model";
 import { attributesOf, baseOffsetOf, batchSize, isTransactional, producerIdOf, readRecords } from "@varve/record";
 import type { BrokerContext } from "../context.ts";
 import { readBarrier } from "../metadata/read-barrier.ts";
@@ -9,7 +17,6 @@ import { callTickLeader, ledPartition, undecided } from "./append-ticks.ts";
 import { clockSkewMsMax } from "./schedule.ts";
 
 const pageBytes = 262_144;
-const decoder = new TextDecoder();
 const noBytes = new Uint8Array();
 
 /**
@@ -81,7 +88,7 @@ export function ticksOfBatch({ compression, clock }: BrokerContext, bytes: Uint8
   const ticks: FoundTick[] = [];
   try {
     for (const { headers } of readRecords(bytes, at, compression)) {
-      const header = (name: string) => decoder.decode(headers.find(({ key }) => key === name)?.value ?? noBytes);
+      const header = (name: string) => decodeUtf8(headers.find(({ key }) => key === name)?.value ?? noBytes);
       const [name, tickMs] = [header(scheduleHeaders.name), Number(header(scheduleHeaders.tick))];
       if (name === "" || header(scheduleHeaders.manual) !== "" || !Number.isSafeInteger(tickMs)) return [];
       // Any producer can set these headers, and a time far ahead would stop the schedule until then.

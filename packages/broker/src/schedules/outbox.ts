@@ -3,7 +3,7 @@
 // A partition has at most one intent at a time.
 
 import type { CatalogChange, HostedTable } from "@varve/api";
-import { failureOf, type PartitionId, scheduleHeaders } from "@varve/model";
+import { decodeUtf8, failureOf, type PartitionId, scheduleHeaders } from "@varve/model";
 import { BatchBuilder, type BatchProducer, type LogRecord, readRecords, sequencePlus } from "@varve/record";
 import { anySignal, sleep } from "@varve/runtime";
 import { readBarrier } from "../metadata/read-barrier.ts";
@@ -32,7 +32,6 @@ const backoffMsMax = 2_000;
  */
 const quietFailures = 3;
 const sequencesMax = 10_000;
-const decoder = new TextDecoder();
 
 /** Called when a partition can take another batch, with the keys of the schedules whose progress has changed. */
 type OnFree = (changed: readonly { readonly key: string }[]) => void;
@@ -223,7 +222,7 @@ export class Outbox {
 
   #ticksOf({ batch }: Intent): readonly (LogRecord & { readonly name: string; readonly tickMs: number })[] {
     return Array.from(readRecords(batch, 0, this.#context.broker.compression), (record) => {
-      const header = (name: string) => decoder.decode(record.headers.find(({ key }) => key === name)!.value!);
+      const header = (name: string) => decodeUtf8(record.headers.find(({ key }) => key === name)!.value!);
       return { ...record, name: header(scheduleHeaders.name), tickMs: Number(header(scheduleHeaders.tick)) };
     });
   }

@@ -2,7 +2,7 @@
 
 import type { ScheduleDefinition } from "@varve/api";
 import { effectiveMinInSync, type TopicImage } from "@varve/metadata";
-import { ClusterError, type Failure, type PartitionId, queueHeaders, scheduleHeaders } from "@varve/model";
+import { ClusterError, encodeUtf8, type Failure, type PartitionId, queueHeaders, scheduleHeaders } from "@varve/model";
 import { batchHeaderBytes, type HeaderField, partitionForKey, recordBytesBound } from "@varve/record";
 import { internalTopicFailure, isInternal } from "../coordinators/internal-topic.ts";
 import type { ScheduleContext } from "./context.ts";
@@ -16,7 +16,6 @@ import { listTicks, type MissedRule, missedTicks, type NextTick, ticksOf } from 
 export const clockSkewMsMax = 300_000;
 /** A Unix time with as many digits as any real firing time, for estimating the size of a schedule's record. */
 const widestTickMs = 9_999_999_999_999;
-const encoder = new TextEncoder();
 
 export interface Target {
   readonly id: PartitionId;
@@ -171,7 +170,7 @@ export class Schedule {
 
 /** Places a schedule's record by its key, or else by the schedule's name, which keeps its records in order. */
 export function partitionOfTick(name: string, key: Uint8Array | null | undefined, partitionCount: number): number {
-  return partitionForKey(key ?? encoder.encode(name), partitionCount);
+  return partitionForKey(key ?? encodeUtf8(name), partitionCount);
 }
 
 function topicGone({ topic }: ScheduleDefinition, isRecreated: boolean): Failure {

@@ -3,6 +3,7 @@
 import type { ScheduleDefinition, ScheduleTiming } from "@varve/api";
 import {
   ClusterError,
+  encodeUtf8,
   jobPriorityMax,
   queueHeaders,
   scheduleDefaults,
@@ -84,7 +85,7 @@ export function checkDefinition(definition: ScheduleDefinition): ScheduleDefinit
   for (const header of headers) {
     const reason = reservedHeaders.get(header.key);
     if (reason !== undefined) throw invalid(`a schedule cannot have the header ${header.key}: ${reason}`);
-    bytes += new TextEncoder().encode(header.key).length + (header.value?.length ?? 0);
+    bytes += encodeUtf8(header.key).length + (header.value?.length ?? 0);
   }
   if (bytes > recordBytesMax) {
     const message = `the record has ${bytes} bytes; a schedule's may have ${recordBytesMax}`;

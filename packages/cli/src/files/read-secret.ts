@@ -3,9 +3,9 @@
 import { Buffer } from "node:buffer";
 import { createReadStream } from "node:fs";
 import { addAbortSignal, type Readable } from "node:stream";
+import { tryDecodeFile } from "@varve/model";
 import { UsageError } from "../definition/command.ts";
 import { rejectDirectory } from "../failures/failure.ts";
-import { encodingOf } from "../parsing/encodings.ts";
 
 const secretFileBytesMax = 1_048_576;
 
@@ -22,7 +22,7 @@ export async function readSecret(source: string, stream: Readable, signal: Abort
     if (size > secretFileBytesMax) throw new UsageError([`${source} is larger than 1 MiB; is it the right file?`]);
     chunks.push(chunk);
   }
-  const text = decode(Buffer.concat(chunks))?.replace(/(?:\r\n|\n|\r)$/, "");
+  const text = tryDecodeFile(Buffer.concat(chunks))?.replace(/(?:\r\n|\n|\r)$/, "");
   if (text === undefined || text.includes("\0")) throw new UsageError([`${source} is not UTF-8 text`]);
   if (text === "") throw new UsageError([`${source} is empty`]);
   return text;
@@ -50,12 +50,4 @@ export async function readPemFile(
   if (kind === "private key" && /ENCRYPTED(?: PRIVATE|\r?\n)/.test(text))
     throw new UsageError([`${path} is encrypted; decrypt it with \`openssl pkey\``]);
   return `${text}\n`;
-}
-
-function decode(bytes: Buffer): string | undefined {
-  try {
-    return new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes);
-  } catch {
-    return undefined;
-  }
 }

@@ -1,4 +1,4 @@
-// Recognizes text encodings and binary formats by the first bytes of a file.
+// Recognizes files that cannot be read as text, by their first bytes.
 
 import type { Buffer } from "node:buffer";
 
@@ -20,10 +20,4 @@ const foreignFormats: readonly (readonly [RegExp, string])[] = [
 export function foreignFormatOf(head: Buffer): string | undefined {
   const hex = head.toString("hex", 0, 262);
   return foreignFormats.find(([magic]) => magic.test(hex))?.[1];
-}
-
-/** Detects a file's encoding from its byte order mark. Windows PowerShell redirects output as UTF-16. */
-export function encodingOf([first, second]: Uint8Array): "utf-8" | "utf-16le" | "utf-16be" {
-  if (first === 0xff && second === 0xfe) return "utf-16le";
-  return first === 0xfe && second === 0xff ? "utf-16be" : "utf-8";
 }

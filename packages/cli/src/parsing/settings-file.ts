@@ -3,12 +3,12 @@
 import { createReadStream } from "node:fs";
 import process from "node:process";
 import { buffer } from "node:stream/consumers";
-import { serverConfigTable, type Table } from "@varve/model";
+import { decodeFile, serverConfigTable, type Table } from "@varve/model";
 import { excerpt } from "@varve/record";
 import { isAlias, isMap, isNode, isScalar, isSeq, type Pair, parseDocument, type Scalar } from "yaml";
 import { UsageError } from "../definition/command.ts";
 import { rejectDirectory } from "../failures/failure.ts";
-import { encodingOf, foreignFormatOf } from "./encodings.ts";
+import { foreignFormatOf } from "./encodings.ts";
 
 const fileBytesMax = 1_048_576;
 /** The most keys in a settings file, which is several times the number of settings. */
@@ -61,7 +61,7 @@ async function readText(path: string): Promise<string> {
   const bytes = await buffer(createReadStream(path, { end: fileBytesMax }));
   const problem = bytes.length > fileBytesMax ? "larger than 1 MiB; is it the right file?" : foreignFormatOf(bytes);
   if (problem !== undefined) throw new UsageError([`${path} is ${problem}`]);
-  const lines = new TextDecoder(encodingOf(bytes)).decode(bytes).split(/\r\n?|\n/);
+  const lines = decodeFile(bytes).split(/\r\n?|\n/);
   const invalid = lines.findIndex((line) => line.replace(/(^|\s)#.*/, "").includes("\ufffd"));
   if (invalid >= 0) throw new UsageError([`${path}, line ${invalid + 1}: invalid UTF-8; save the file as UTF-8`]);
   return lines.join("\n");

@@ -1,6 +1,6 @@
 // Validates the `tls` and `auth` options of `connect`. No error message quotes a key or a secret.
 
-import { ClusterError } from "@varve/model";
+import { ClusterError, decodeUtf8, withoutBom } from "@varve/model";
 import type { ClientTls } from "@varve/runtime";
 import type { Credentials } from "@varve/security";
 import type { AuthOptions, ConnectOptions, TlsOptions, TokenAuth } from "./connect-options.ts";
@@ -78,7 +78,7 @@ function authoritiesOf({ ca }: TlsOptions): string | undefined {
  */
 function pemOf(given: unknown, name: string): string | undefined {
   if (given === undefined) return undefined;
-  const text = given instanceof Uint8Array ? new TextDecoder().decode(given) : given;
+  const text = given instanceof Uint8Array ? withoutBom(decodeUtf8(given)) : given;
   if (typeof text !== "string") throw invalid(`tls.${name} must be PEM text, as a string or bytes`);
   if (!text.includes("-----BEGIN "))
     throw invalid(`tls.${name} is not PEM text; pass the file's contents, not its path`);

@@ -1,7 +1,7 @@
 // Binary encoding of Raft messages and entries: fixed big-endian fields. Decoding checks every
 // length, since the peer may be faulty or run another version.
 
-import { ClusterError, type NodeId } from "@varve/model";
+import { ClusterError, decodeUtf8, encodeUtf8, type NodeId } from "@varve/model";
 import type { Configuration } from "./configuration.ts";
 import type { Entry, EntryContent, Snapshot } from "./entry.ts";
 import type { Message, MessageBody } from "./message.ts";
@@ -234,7 +234,7 @@ function writeConfiguration(writer: RaftWriter, { voters, learners, addresses = 
   writer.int32(addresses.size);
   for (const [node, address] of addresses) {
     writer.int32(node);
-    writer.bytes(new TextEncoder().encode(address));
+    writer.bytes(encodeUtf8(address));
   }
 }
 
@@ -255,8 +255,6 @@ function readConfiguration(reader: RaftReader, how: "whole" | "perhaps without a
     throw new ClusterError("INVALID_REQUEST", `members ${all.join(", ")}: a node is listed twice`);
   // Entries written before membership changes were supported have no addresses.
   const addresses =
-    how !== "whole" && reader.remaining === 0
-      ? []
-      : readList(() => [node(), new TextDecoder().decode(reader.bytes())] as const);
+    how !== "whole" && reader.remaining === 0 ? [] : readList(() => [node(), decodeUtf8(reader.bytes())] as const);
   return addresses.length === 0 ? { voters, learners } : { voters, learners, addresses: new Map(addresses) };
 }

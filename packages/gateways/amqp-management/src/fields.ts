@@ -2,6 +2,7 @@
 
 import { type HeaderTable, parseArguments } from "@varve/gateway-exchanges";
 import { RestError } from "@varve/listener";
+import { decodeUtf8Strictly, withoutBom } from "@varve/model";
 
 type JsonObject = Readonly<Record<string, unknown>>;
 
@@ -15,7 +16,7 @@ export class Fields {
   static parse(body: Uint8Array): Fields {
     let value: unknown;
     try {
-      value = JSON.parse(new TextDecoder("utf-8", { fatal: true }).decode(body) || "{}");
+      value = JSON.parse(withoutBom(decodeUtf8Strictly(body)) || "{}");
     } catch {
       throw new RestError(400, "the body is not valid JSON");
     }

@@ -8,7 +8,7 @@ import {
   parseArguments,
 } from "@varve/gateway-exchanges";
 import { RestError } from "@varve/listener";
-import { exactTextOf, subjectOfBytes } from "@varve/model";
+import { encodeUtf8, exactTextOf, fromBase64, toBase64 } from "@varve/model";
 import type { Fields } from "./fields.ts";
 
 const textProperties = Object.entries({
@@ -23,7 +23,6 @@ const textProperties = Object.entries({
 } as const);
 const otherProperties = ["headers", "delivery_mode", "priority", "expiration", "timestamp"];
 const shortStringBytesMax = 255;
-const encoder = new TextEncoder();
 
 /**
  * Builds a message from the JSON body of a publish request.
@@ -58,7 +57,7 @@ export function messageJson(message: Message, encoding: "auto" | "base64", bytes
     exchange: message.exchange,
     routing_key: message.routingKey,
     payload_bytes: body.length,
-    payload: text ?? btoa(subjectOfBytes(payload)),
+    payload: text ?? toBase64(payload),
     payload_encoding: text === undefined ? "base64" : "string",
     properties: {
       ...Object.fromEntries(textProperties.map(([name, key]) => [name, properties[key]])),
@@ -84,15 +83,15 @@ function propertiesOf(fields: Fields): MessageProperties {
 
 function shortString(fields: Fields, name: string): string | undefined {
   const text = fields.text(name);
-  if (encoder.encode(text ?? "").length <= shortStringBytesMax) return text;
+  if (encodeUtf8(text ?? "").length <= shortStringBytesMax) return text;
   throw new RestError(400, `${name} may have ${shortStringBytesMax} bytes`);
 }
 
 function bodyOf(payload: string, encoding: string): Uint8Array {
-  if (encoding === "string") return encoder.encode(payload);
+  if (encoding === "string") return encodeUtf8(payload);
   if (encoding !== "base64") throw new RestError(400, "payload_encoding must be string or base64");
   try {
-    return Uint8Array.from(atob(payload), (character) => character.charCodeAt(0));
+    return fromBase64(payload);
   } catch {
     throw new RestError(400, "the payload is not valid base64");
   }

@@ -1,10 +1,9 @@
 // Calls between nodes whose requests and responses are JSON.
 
-import type { NodeId } from "@varve/model";
+import { decodeJson, type NodeId } from "@varve/model";
 import type { NodeLinks } from "./node-links.ts";
 
 const encoder = new TextEncoder();
-const decoder = new TextDecoder();
 
 export function serveJson<Request>(
   links: NodeLinks,
@@ -12,7 +11,7 @@ export function serveJson<Request>(
   handle: (request: Request, signal: AbortSignal) => unknown,
 ): Disposable {
   return links.serve(service, async (_from, request, signal) =>
-    encoder.encode(JSON.stringify(await handle(JSON.parse(decoder.decode(request)), signal))),
+    encoder.encode(JSON.stringify(await handle(decodeJson(request), signal))),
   );
 }
 
@@ -25,5 +24,5 @@ export async function callJson<Response>(
   signal: AbortSignal,
 ): Promise<Response | undefined> {
   const response = await links.call(nodeId, service, encoder.encode(JSON.stringify(request)), signal);
-  return response && JSON.parse(decoder.decode(response));
+  return response && decodeJson(response);
 }

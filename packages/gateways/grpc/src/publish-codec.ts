@@ -3,7 +3,7 @@
 
 import { DeliveryError } from "@varve/client";
 import { type Delivery, type GatewayRecord, RecordError, recordHeadersMax } from "@varve/gateway";
-import { ClusterError, errorTable } from "@varve/model";
+import { ClusterError, decodeUtf8, errorTable } from "@varve/model";
 import { type Clock, TimeSlicer } from "@varve/runtime";
 import { WireReader } from "@varve/transport-grpc";
 import protobuf from "protobufjs/minimal.js";
@@ -51,7 +51,7 @@ export async function decodePublishRequest(message: Uint8Array, clock: Clock): P
   if (!topic?.length) throw new ClusterError("INVALID_REQUEST", "the request names no topic");
   if (records.length === 0) throw new ClusterError("INVALID_REQUEST", "the request has no records");
   // Any longer name is invalid, and would be copied to the audit log.
-  return { topic: new TextDecoder().decode(topic.subarray(0, 256)), records, headerCount };
+  return { topic: decodeUtf8(topic.subarray(0, 256)), records, headerCount };
 }
 
 function tooMany(limit: string): ClusterError {

@@ -6,6 +6,7 @@ import type { IncomingMessage } from "node:http";
 import type { Readable } from "node:stream";
 import { createGunzip } from "node:zlib";
 import { checkJson } from "@varve/gateway";
+import { encodingOf, tryDecodeFile } from "@varve/model";
 import { loginMessageBytesMax } from "@varve/security";
 import type { FastifyInstance, FastifyRequest } from "fastify";
 import type { AppContext } from "./context.ts";
@@ -101,22 +102,18 @@ function collect(
 }
 
 function toUtf8(bytes: Buffer): Buffer {
+  if (encodingOf(bytes) !== "utf-8") {
+    const text = tryDecodeFile(bytes);
+    if (text === undefined) throw notText("UTF-16");
+    return Buffer.from(text);
+  }
   const mark = bytes.length < 2 ? 0 : bytes.readUInt16BE(0);
-  if (mark === 0xfffe || mark === 0xfeff) return fromUtf16(bytes, mark === 0xfffe ? "utf-16le" : "utf-16be");
   if (isUtf8(bytes)) return mark === 0xefbb && bytes[2] === 0xbf ? bytes.subarray(3) : bytes;
   if (mark === 0x1f8b)
     throw new HttpError(400, "INVALID_REQUEST", "the body is gzip data", {
       advice: "Add the header content-encoding: gzip.",
     });
   throw notText("UTF-8");
-}
-
-function fromUtf16(bytes: Buffer, encoding: string): Buffer {
-  try {
-    return Buffer.from(new TextDecoder(encoding, { fatal: true }).decode(bytes));
-  } catch {
-    throw notText("UTF-16");
-  }
 }
 
 function notText(encoding: string): HttpError {

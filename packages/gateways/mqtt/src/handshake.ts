@@ -1,7 +1,7 @@
 // The steps between CONNECT and CONNACK: the login, the will's check, and taking the session.
 
 import type { Connection, Credentials } from "@varve/listener";
-import { ClusterError, failureOf, throwIfFailed, uuidToText } from "@varve/model";
+import { ClusterError, decodeUtf8, encodeUtf8, failureOf, throwIfFailed, uuidToText } from "@varve/model";
 import { type ConnectPacket, encodeConnack, type Properties, parseTopicFilter, type Recipient } from "./codec/index.ts";
 import { checkResponseSize, PacketError, reasonCodes } from "./errors.ts";
 import { clientIdBytesMax, receiveMaximum, sessionOverheadBytes, topicAliasesMax } from "./limits.ts";
@@ -27,8 +27,6 @@ export interface Accepted {
 }
 
 const jwt = /^eyJ[\w-]+\.[\w-]+\.[\w-]+$/;
-const decoder = new TextDecoder();
-const encoder = new TextEncoder();
 
 /**
  * Logs in the client of a CONNECT. There is no deadline, since a fleet that connects at once waits in line for its
@@ -133,7 +131,7 @@ function checkConnect({ clientId, properties: { authenticationMethod } }: Connec
       "enhanced authentication is not supported; send a user name and password, or a token as the password";
     throw new PacketError(reasonCodes.badAuthenticationMethod, problem);
   }
-  if (encoder.encode(clientId).length > clientIdBytesMax)
+  if (encodeUtf8(clientId).length > clientIdBytesMax)
     throw new PacketError(reasonCodes.clientIdentifierNotValid, `the client id exceeds ${clientIdBytesMax} bytes`);
 }
 
@@ -150,7 +148,7 @@ async function logIn(connection: Connection, connect: ConnectPacket): Promise<Mq
 
 function credentialsOf({ username = "", password: bytes }: ConnectPacket): Credentials {
   if (bytes === undefined || bytes.length === 0) return { kind: "none" };
-  const password = decoder.decode(bytes);
+  const password = decodeUtf8(bytes);
   // MQTT 3.1.1 allows no password without a user name, so a token comes with any name.
   if (username === "" || jwt.test(password)) return { kind: "token", token: password };
   return { kind: "password", user: username, password };

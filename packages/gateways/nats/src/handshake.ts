@@ -1,7 +1,7 @@
 // The JSON of INFO and CONNECT.
 
 import { type Connection, type Credentials, FrameError } from "@varve/listener";
-import { parseJsonObject } from "@varve/model";
+import { decodeUtf8, encodeUtf8, parseJsonObject, withoutBom } from "@varve/model";
 import { errorTexts } from "./errors.ts";
 
 /** The nats-server release whose core protocol the gateway follows. Clients choose features by it. */
@@ -44,7 +44,7 @@ export function encodeInfo(
     ...(connection.tlsOffer === "optional" && { tls_available: true }),
     ...(isLameDuck && { ldm: true }),
   };
-  return new TextEncoder().encode(`INFO ${JSON.stringify(info)}\r\n`);
+  return encodeUtf8(`INFO ${JSON.stringify(info)}\r\n`);
 }
 
 export interface ClientOptions {
@@ -116,7 +116,7 @@ export function parseConnect(json: Uint8Array): Handshake {
 }
 
 function parseObject(json: Uint8Array): Readonly<Record<string, unknown>> {
-  const value = parseJsonObject(new TextDecoder().decode(json));
+  const value = parseJsonObject(withoutBom(decodeUtf8(json)));
   if (value !== undefined) return value;
   throw new FrameError(`${errorTexts.parser}: CONNECT needs a JSON object`);
 }

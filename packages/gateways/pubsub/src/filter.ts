@@ -6,7 +6,7 @@
 //   attribute  = "attributes" "." key
 //   key        = word | string
 
-import { type JobFilter, jobFilterDepthMax } from "@varve/model";
+import { encodeUtf8, type JobFilter, jobFilterDepthMax } from "@varve/model";
 import { invalidArgument, quoted } from "./errors.ts";
 import { filterBytesMax } from "./limits.ts";
 
@@ -19,7 +19,7 @@ const escapes: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", "
  * @throws {StatusError} INVALID_ARGUMENT
  */
 export function parseFilter(text: string): JobFilter {
-  if (text.length > filterBytesMax || new TextEncoder().encode(text).length > filterBytesMax)
+  if (text.length > filterBytesMax || encodeUtf8(text).length > filterBytesMax)
     throw invalidArgument(`the filter may have at most ${filterBytesMax} bytes`);
   const filter = new FilterParser(text).parse();
   if (depthOf(filter) > jobFilterDepthMax)

@@ -1,6 +1,7 @@
 // The methods of google.iam.v1.IAMPolicy. A policy is stored with its resource and returned, but only ACLs permit anything.
 
 import type { Named, NamedAccess, NamedRegistry } from "@varve/gateway";
+import { encodeUtf8 } from "@varve/model";
 import { invalidArgument, notFound, quoted, StatusError, unimplemented } from "./errors.ts";
 import { policyLengthMax } from "./limits.ts";
 import { method, type UnaryMethod } from "./method.ts";
@@ -90,7 +91,7 @@ function collectionOf(name: string): string | undefined {
 
 function policyMessage({ revision, bindings }: StoredPolicy = { revision: 0, bindings: [] }): PolicyMessage {
   const version = bindings.some(({ condition }) => condition !== undefined) ? conditionalVersion : 1;
-  return { version, etag: new TextEncoder().encode(String(revision)), bindings, auditConfigs: false };
+  return { version, etag: encodeUtf8(String(revision)), bindings, auditConfigs: false };
 }
 
 async function resourceOf(services: Services, call: Call, name: string): Promise<Resource> {

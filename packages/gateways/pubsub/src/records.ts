@@ -2,7 +2,7 @@
 
 import type { ConsumerRecord } from "@varve/client";
 import { formatTime, type NamedRecord, type RecordHeader } from "@varve/gateway";
-import { deadLetterHeaderPrefix, subjectOfBytes } from "@varve/model";
+import { deadLetterHeaderPrefix, encodeUtf8, exactTextOf, toBase64 } from "@varve/model";
 import { invalidArgument, quoted } from "./errors.ts";
 import { attributeKeyBytesMax, attributeValueBytesMax, orderingKeyBytesMax } from "./limits.ts";
 import type { Subscription, Topic } from "./resources/registries.ts";
@@ -16,8 +16,6 @@ const reservedPrefix = "varve.";
 const noBytes = new Uint8Array(0);
 const noAttributes: ReadonlyMap<string, string> = new Map();
 const paddedPartitions: string[] = [];
-const encoder = new TextEncoder();
-const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /**
  * Validates published messages, and converts them to records.
@@ -47,7 +45,7 @@ function problemWith({ data, attributes, orderingKey }: Message): string | undef
 }
 
 function exceeds(text: string, bytesMax: number): boolean {
-  return text.length > bytesMax || (3 * text.length > bytesMax && encoder.encode(text).length > bytesMax);
+  return text.length > bytesMax || (3 * text.length > bytesMax && encodeUtf8(text).length > bytesMax);
 }
 
 /** Derives a message id from a record's position. It is all digits, as Google's ids are, and unique within a topic. */
@@ -105,9 +103,5 @@ function addDeadLetterAttributes(attributes: Map<string, string>, origin: Readon
 /** Decodes bytes as a protobuf string, which must be UTF-8. Other bytes become base64. */
 function textOf(bytes: Uint8Array | null): string {
   if (bytes === null) return "";
-  try {
-    return strictDecoder.decode(bytes);
-  } catch {
-    return btoa(subjectOfBytes(bytes));
-  }
+  return exactTextOf(bytes) ?? toBase64(bytes);
 }

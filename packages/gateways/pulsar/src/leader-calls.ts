@@ -1,7 +1,7 @@
 // What the admin API of any node asks of a partition's leader, to which its producers and consumers are connected.
 // The asking node has checked its caller's permissions.
 
-import { ClusterError, getOrInsert, type NodeId } from "@varve/model";
+import { ClusterError, decodeJson, encodeJson, getOrInsert, type NodeId } from "@varve/model";
 import type { ConnectedConsumer } from "./consuming/subscriptions.ts";
 import { PulsarError } from "./errors.ts";
 import { LedPartition } from "./led-partition.ts";
@@ -35,8 +35,6 @@ interface LeaderRequest {
 }
 
 const service = "pulsar.partitions";
-const encode = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));
-const decode = <Value>(bytes: Uint8Array) => JSON.parse(new TextDecoder().decode(bytes)) as Value;
 
 export function partitionsOf({ partition, partitionCount }: Place): number[] {
   return partition === undefined ? Array.from({ length: partitionCount }, (_, index) => index) : [partition];
@@ -63,8 +61,8 @@ export async function callLeaders(
   }
   const calls = [...byLeader].map(async ([leader, partitions]) => {
     const request: LeaderRequest = { place, partitions, action };
-    const response = await gateway.links.call(leader, service, encode(request), signal);
-    if (response !== undefined) return decode<ConnectedClients[]>(response);
+    const response = await gateway.links.call(leader, service, encodeJson(request), signal);
+    if (response !== undefined) return decodeJson<ConnectedClients[]>(response);
     throw new ClusterError("BROKER_NOT_AVAILABLE", `node ${leader} has no pulsar.listener`);
   });
   return (await Promise.all(calls)).flat();
@@ -73,7 +71,7 @@ export async function callLeaders(
 export function serveLeaderCalls(node: PulsarNode): Disposable {
   return node.gateway.links.serve(service, async (_, bytes, signal) => {
     try {
-      return encode(await perform(node, decode<LeaderRequest>(bytes), signal));
+      return encodeJson(await perform(node, decodeJson<LeaderRequest>(bytes), signal));
     } catch (error) {
       throw error instanceof PulsarError ? new ClusterError("NOT_LEADER_OR_FOLLOWER", error.message) : error;
     }

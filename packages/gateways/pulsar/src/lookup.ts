@@ -2,7 +2,7 @@
 // its Pulsar listener only after it has registered.
 
 import type { ProtocolContext } from "@varve/gateway";
-import { replaceWildcard } from "@varve/model";
+import { decodeUtf8, encodeUtf8, replaceWildcard } from "@varve/model";
 import { PulsarError } from "./errors.ts";
 import type { Place } from "./topics.ts";
 
@@ -40,7 +40,7 @@ export class Lookup {
     const key = keyOf(isExternal);
     const address = config[`advertised.${key}`] || bound;
     const advertised = replaceWildcard(address, broker.addressOf(gateway.nodeId) ?? address);
-    this.#serving.push(gateway.links.serve(key, () => new TextEncoder().encode(advertised)));
+    this.#serving.push(gateway.links.serve(key, () => encodeUtf8(advertised)));
   }
 
   /**
@@ -63,7 +63,7 @@ export class Lookup {
       const response = await links.call(nodeId, key, new Uint8Array(0), signal);
       if (response === undefined)
         throw new PulsarError("ServiceNotReady", `node ${nodeId} leads ${topic}-${partition}, but has no ${key}`);
-      known = { incarnation, address: new TextDecoder().decode(response) };
+      known = { incarnation, address: decodeUtf8(response) };
       this.#known.set(`${nodeId} ${key}`, known);
     }
     // A single node then works behind any port mapping.

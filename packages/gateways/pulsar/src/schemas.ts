@@ -2,7 +2,7 @@
 
 import { type CatalogTable, catalogKeySeparator, SchemaError } from "@varve/api";
 import type { JsonTable } from "@varve/gateway";
-import { bytesOfSubject, readInt64, subjectOfBytes, type TopicConfig, writeInt64 } from "@varve/model";
+import { decodeUtf8, fromBase64, readInt64, type TopicConfig, toBase64, withoutBom, writeInt64 } from "@varve/model";
 import { type Clock, stateLimits, turn } from "@varve/runtime";
 import { type AvroType, compareAvro, parseSchema } from "@varve/schemas";
 import { notAllowed, PulsarError } from "./errors.ts";
@@ -152,7 +152,7 @@ export class Schemas {
   #storedFormOf({ type, definition, properties = [] }: Schema): StoredSchema {
     if (definition.length + JSON.stringify(properties).length > pulsarSchemaBytesMax)
       throw notAllowed(`the schema is larger than ${pulsarSchemaBytesMax} bytes`);
-    return { type, definition: btoa(subjectOfBytes(definition)), properties, createdAtMs: this.#clock.wallMs() };
+    return { type, definition: toBase64(definition), properties, createdAtMs: this.#clock.wallMs() };
   }
 
   async #versions(place: Place, signal: AbortSignal): Promise<StoredSchema[]> {
@@ -169,7 +169,7 @@ export class Schemas {
 }
 
 function schemaOf({ topic }: Place, { type, definition, properties }: StoredSchema): Schema {
-  return { name: topic, type, definition: bytesOfSubject(atob(definition)), properties: [...properties] };
+  return { name: topic, type, definition: fromBase64(definition), properties: [...properties] };
 }
 
 function prefixOf({ topic, topicId }: Place): string {
@@ -219,7 +219,7 @@ function conflictOf(
 
 function parseAvro({ definition }: StoredSchema): { readonly type: AvroType; readonly normalForm: string } {
   try {
-    const parsed = parseSchema({ format: "AVRO", text: new TextDecoder().decode(bytesOfSubject(atob(definition))) });
+    const parsed = parseSchema({ format: "AVRO", text: withoutBom(decodeUtf8(fromBase64(definition))) });
     if (parsed.format === "AVRO") return parsed;
   } catch (error) {
     if (!(error instanceof SchemaError)) throw error;

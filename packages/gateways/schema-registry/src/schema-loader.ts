@@ -9,6 +9,7 @@ import {
   schemaFormats,
   type VersionIncompatibility,
 } from "@varve/api";
+import { encodeUtf8, toBase64 } from "@varve/model";
 import type { Hashing } from "@varve/runtime";
 import {
   checkEvolution,
@@ -137,7 +138,7 @@ export class SchemaLoader {
   }
 
   #fingerprint(text: string): string {
-    return btoa(String.fromCharCode(...this.#hashing.hash("sha256", new TextEncoder().encode(text))));
+    return toBase64(this.#hashing.hash("sha256", encodeUtf8(text)));
   }
 }
 

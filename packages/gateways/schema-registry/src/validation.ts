@@ -2,6 +2,7 @@
 
 import { SchemaError, type SchemaReference } from "@varve/api";
 import { excerpt } from "@varve/gateway";
+import { encodeUtf8 } from "@varve/model";
 import { schemaLimits } from "@varve/schemas";
 import type { Access } from "./access.ts";
 import { numberMax, subjectBytesMax } from "./limits.ts";
@@ -9,7 +10,7 @@ import type { PinnedReference } from "./store/entries.ts";
 import type { RegistryIndex } from "./store/registry-index.ts";
 
 export function checkSubject(subject: string): void {
-  const isTooLong = subject.length > subjectBytesMax || new TextEncoder().encode(subject).length > subjectBytesMax;
+  const isTooLong = subject.length > subjectBytesMax || encodeUtf8(subject).length > subjectBytesMax;
   if (subject === "" || isTooLong || /[\p{Cc}\p{Cs}]/u.test(subject))
     throw new SchemaError("invalidSubject", `a subject has 1 to ${subjectBytesMax} bytes, and no control characters`);
 }

@@ -2,6 +2,7 @@
 
 import { allocateFrame, printable, readText, writeText } from "@varve/gateway";
 import { FrameError } from "@varve/listener";
+import { decodeUtf8Strictly, encodeUtf8 } from "@varve/model";
 import { stompHeadBytesMax, stompHeadersMax } from "./limits.ts";
 
 export type Version = "1.0" | "1.1" | "1.2";
@@ -30,8 +31,6 @@ const lineFeed = 0x0a;
 const carriageReturn = 0x0d;
 const commandBytesMax = "UNSUBSCRIBE\r".length;
 const sharedHeadBytesMax = 1_024;
-const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-const encoder = new TextEncoder();
 const unescapes: Record<string, string> = { "\\n": "\n", "\\r": "\r", "\\c": ":", "\\\\": "\\" };
 const escapes: Record<string, string> = { "\n": "\\n", "\r": "\\r", ":": "\\c", "\\": "\\\\" };
 
@@ -137,12 +136,12 @@ function parseHeaders(head: Uint8Array, version: Version): Headers {
  * by line.
  */
 function linesOf(head: Uint8Array, countMax: number): string[] {
-  if (head.length <= sharedHeadBytesMax) return decoder.decode(head).split("\n", countMax);
+  if (head.length <= sharedHeadBytesMax) return decodeUtf8Strictly(head).split("\n", countMax);
   const lines: string[] = [];
   for (let start = 0; start <= head.length && lines.length < countMax;) {
     const found = head.indexOf(lineFeed, start);
     const end = found < 0 ? head.length : found;
-    lines.push(decoder.decode(head.subarray(start, end)));
+    lines.push(decodeUtf8Strictly(head.subarray(start, end)));
     start = end + 1;
   }
   return lines;
@@ -189,7 +188,7 @@ export function encodeFrame(
   let head = body === undefined ? `${command}\n` : `${command}\ncontent-length:${body.length}\n`;
   for (const [name, value] of headers) head += headerLine(name, value, version);
   head += "\n";
-  const encoded = /[^\n -~]/.test(head) ? encoder.encode(head) : undefined;
+  const encoded = /[^\n -~]/.test(head) ? encodeUtf8(head) : undefined;
   const headBytes = (encoded ?? head).length;
   const frame = allocateFrame(headBytes + (body?.length ?? 0) + 1);
   if (encoded === undefined) writeText(frame, 0, head);

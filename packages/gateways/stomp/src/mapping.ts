@@ -2,7 +2,7 @@
 
 import type { HeaderValue, Message, MessageProperties } from "@varve/gateway-exchanges";
 import { plainValueOf } from "@varve/gateway-exchanges";
-import { subjectOfBytes } from "@varve/model";
+import { exactTextOf, toBase64 } from "@varve/model";
 import type { Frame } from "./codec.ts";
 import { replyDestinationOf } from "./destinations.ts";
 import { invalidFrame } from "./errors.ts";
@@ -34,7 +34,6 @@ const propertyHeaders = new Set([
 
 const repeatHeaders = ["AMQ_SCHEDULED_CRON", "AMQ_SCHEDULED_REPEAT"];
 const priorityMax = 255;
-const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /**
  * Converts a SEND frame to a message.
@@ -99,9 +98,5 @@ function textOf(value: HeaderValue): string | undefined {
 }
 
 function textOfBytes(bytes: Uint8Array): string {
-  try {
-    return decoder.decode(bytes);
-  } catch {
-    return btoa(subjectOfBytes(bytes));
-  }
+  return exactTextOf(bytes) ?? toBase64(bytes);
 }

@@ -3,7 +3,7 @@
 import { SubscriptionAccount } from "@varve/gateway";
 import { awaitAcks, type HostSession } from "@varve/gateway-exchanges";
 import { type CloseReason, type Connection, type ConnectionHandler, FrameError } from "@varve/listener";
-import { ClusterError, InvariantError } from "@varve/model";
+import { ClusterError, encodeUtf8, InvariantError, toHex } from "@varve/model";
 import type { StompNode } from "./client.ts";
 import { encodeFrame, expressible, type Frame, FrameParser, skipLineEnds, trimmed } from "./codec.ts";
 import { Commands } from "./commands.ts";
@@ -16,7 +16,6 @@ import { type StepOwner, Steps } from "./steps.ts";
 
 /** The number of the client's heart-beat intervals without any input after which its connection counts as dead. */
 const silentIntervalsMax = 2;
-const encoder = new TextEncoder();
 
 export class StompSession implements ConnectionHandler, StepOwner {
   readonly #node: StompNode;
@@ -180,7 +179,7 @@ export class StompSession implements ConnectionHandler, StepOwner {
       hold: () => connection.hold(),
       lost: (error) => this.fail(error, undefined),
     });
-    const id = Array.from(node.ports.entropy.bytes(10), (byte) => byte.toString(16).padStart(2, "0")).join("");
+    const id = toHex(node.ports.entropy.bytes(10));
     const account = new SubscriptionAccount(node.subscriptionMemory, session.principal);
     const steps = this.#steps;
     this.#host = host;
@@ -211,6 +210,6 @@ export class StompSession implements ConnectionHandler, StepOwner {
     ]);
     if (receipt !== undefined) headers.set("receipt-id", expressible(receipt, version));
     if (this.#commands === undefined) headers.set("version", versions.toReversed().join(","));
-    this.send(encodeFrame("ERROR", headers, version, encoder.encode(message)));
+    this.send(encodeFrame("ERROR", headers, version, encodeUtf8(message)));
   }
 }

@@ -9,7 +9,7 @@ import {
   type Credentials,
   FrameError,
 } from "@varve/listener";
-import { failureOf, subjectOfBytes } from "@varve/model";
+import { decodeUtf8, failureOf, subjectOfBytes } from "@varve/model";
 import type { Timer } from "@varve/runtime";
 import {
   decodeGreeting,
@@ -64,7 +64,6 @@ const pingContextBytesMax = 16;
  * the PING's context follows once that input is handled.
  */
 const earlyPong = encodeCommand("PONG");
-const decoder = new TextDecoder();
 
 export class ZeromqSession implements ConnectionHandler, FrameListener, Peer {
   readonly node: ZeromqNode;
@@ -185,7 +184,7 @@ export class ZeromqSession implements ConnectionHandler, FrameListener, Peer {
       const [user, rest] = splitShort(body, "the user name");
       const [password] = splitShort(rest, "the password");
       void this.#step(async () => {
-        await this.#login({ kind: "password", user: decoder.decode(user), password: decoder.decode(password) });
+        await this.#login({ kind: "password", user: decodeUtf8(user), password: decodeUtf8(password) });
         this.#stage = "INITIATE";
         this.connection.send(encodeCommand("WELCOME"));
       });

@@ -2,7 +2,7 @@
 // key that is live in the copy, the same record or a later committed one.
 
 import type { LogCopy } from "@varve/broker";
-import { type Offset, queueHeaders } from "@varve/model";
+import { latin1Of, type Offset, queueHeaders } from "@varve/model";
 import {
   attributesOf,
   baseTimestampOf,
@@ -29,11 +29,6 @@ interface KeyVersion {
 
 const readBytes = 1_048_576;
 const bytesPerVersion = 96;
-/**
- * Decodes keys for use in a map. Latin-1 gives each byte its own character, so different binary
- * keys stay different.
- */
-const keyDecoder = new TextDecoder("latin1");
 
 /**
  * Thrown if a mirrored partition's keys cannot be compared with the source's, for example because they
@@ -164,7 +159,7 @@ class CommittedVersions {
       if (reader.key === null) return;
       // A redriven record supersedes no other record of its key, so it stands only for itself.
       const isRedriven = reader.headers([queueHeaders.onlyGroup]).length > 0;
-      const key = isRedriven ? `${offset}` : `:${keyDecoder.decode(reader.key)}`;
+      const key = isRedriven ? `${offset}` : `:${latin1Of(reader.key)}`;
       const version = { key, offset, isTombstone, timestampMs, horizonMs };
       if (isTransactional(attributes)) this.#hold(producerIdOf(batch, 0), version);
       else this.#visit(version);

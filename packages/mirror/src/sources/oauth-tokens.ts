@@ -1,7 +1,7 @@
 // Gets the tokens for a source's OAUTHBEARER login, by the client-credentials grant (RFC 6749, section 4.4).
 
 import { attempt } from "@varve/broker";
-import { ClusterError, type MirrorConfig } from "@varve/model";
+import { ClusterError, decodeUtf8, encodeUtf8, type MirrorConfig, withoutBom } from "@varve/model";
 import { OAuthClient, type TokenResponse, untilAborted } from "@varve/runtime";
 import type { MirrorPorts } from "../context.ts";
 
@@ -124,12 +124,12 @@ export class OAuthTokens {
         const request = {
           url: url.href,
           headers: { ...headers, accept: "application/json", "content-type": "application/x-www-form-urlencoded" },
-          body: new TextEncoder().encode(body),
+          body: encodeUtf8(body),
           ca: this.#mirror["oauth.ca"] || undefined,
           onRetryAfter,
           onBody(chunk: Uint8Array): void {
             // The fields that are read are ASCII, so a character that two chunks split does no harm.
-            text += new TextDecoder().decode(chunk);
+            text += withoutBom(decodeUtf8(chunk));
           },
         };
         const status = await post(request, within);

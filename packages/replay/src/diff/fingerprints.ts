@@ -1,5 +1,6 @@
 // Reads one side of a comparison as fixed-size fingerprints, so no record is kept in memory.
 
+import { decodeUtf8 } from "@varve/model";
 import { baseOffsetOf, comparableHeaders, lastOffsetOf, schemaIdOf } from "@varve/record";
 import type { Context } from "../context.ts";
 import { Hash } from "../hash.ts";
@@ -38,7 +39,6 @@ const keyPreviewBytes = 64;
  * the size of their fetch.
  */
 const fetchBytes = 256 * 1024;
-const decoder = new TextDecoder();
 
 /** Reads one side of a topic comparison, and yields the hashes and locations of its records, one fetch at a time. */
 export async function* readFingerprints(
@@ -69,7 +69,7 @@ export async function* readFingerprints(
         timestamp,
         hash: hash.value,
         keyHash,
-        key: key && decoder.decode(key.subarray(0, keyPreviewBytes)),
+        key: key && decodeUtf8(key.subarray(0, keyPreviewBytes)),
         hasSchemaId: (schemaIdOf(key) ?? schemaIdOf(value)) !== undefined,
       });
     }

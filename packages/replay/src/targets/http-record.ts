@@ -2,7 +2,7 @@
 
 import type { ConsumerRecord, TopicId } from "@varve/client";
 import { successorEpochMin } from "@varve/client/tooling";
-import { tryParseJson } from "@varve/model";
+import { encodeUtf8, tryParseJson, withoutBom } from "@varve/model";
 import { redrivenFrom } from "@varve/record";
 import type { Context } from "../context.ts";
 import { logBounds } from "../range.ts";
@@ -15,7 +15,8 @@ import { readRecord } from "../reader.ts";
 export async function recordHeaders(context: Context, record: ConsumerRecord, sourceId: TopicId): Promise<Headers> {
   const { topic, partition, offset, timestamp, key, value } = record;
   const headers = new Headers({
-    "content-type": tryParseJson(record.text()) === undefined ? "application/octet-stream" : "application/json",
+    "content-type":
+      tryParseJson(withoutBom(record.text())) === undefined ? "application/octet-stream" : "application/json",
     "idempotency-key": await idempotencyKey(context, record, sourceId),
     "varve-topic": topic,
     "varve-partition": String(partition),
@@ -25,10 +26,7 @@ export async function recordHeaders(context: Context, record: ConsumerRecord, so
   if (key !== null) headers.set("varve-key", percentEncode(key));
   if (value === null) headers.set("varve-tombstone", "true");
   for (const header of record.headers) {
-    headers.append(
-      `varve-header-${percentEncode(new TextEncoder().encode(header.key))}`,
-      percentEncode(header.value ?? []),
-    );
+    headers.append(`varve-header-${percentEncode(encodeUtf8(header.key))}`, percentEncode(header.value ?? []));
   }
   return headers;
 }

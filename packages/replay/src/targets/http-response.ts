@@ -1,6 +1,6 @@
 // Picks the part of an endpoint's error response that helps the user: where it redirects, or how its body starts.
 
-import { hidePathTokens, printable, printableUrl } from "@varve/model";
+import { decodeUtf8, hidePathTokens, printable, printableUrl, withoutBom } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 
 /** More is read than shown, so that a secret is recognized even if the shown text ends within it. */
@@ -58,5 +58,5 @@ async function readStart(body: ReadableStream<Uint8Array>, clock: Clock): Promis
   }
   timer.cancel();
   await cancel();
-  return new TextDecoder().decode(bytes.subarray(0, length));
+  return withoutBom(decodeUtf8(bytes.subarray(0, length)));
 }

@@ -1,7 +1,7 @@
 // Buffers records as JSON lines, in the format that `varve produce --input json` reads.
 
 import type { ConsumerRecord } from "@varve/client";
-import { jsonFieldOf } from "@varve/model";
+import { encodeUtf8, jsonFieldOf } from "@varve/model";
 import type { OutputTarget } from "../spec.ts";
 import type { Sink, Target } from "./target.ts";
 
@@ -22,7 +22,7 @@ export function lineSink<State>(
       return lines.length >= stepCharacters;
     },
     seal() {
-      const chunks = lines === "" ? [] : [new TextEncoder().encode(lines)];
+      const chunks = lines === "" ? [] : [encodeUtf8(lines)];
       lines = "";
       return { state: stateOf(chunks), chunks };
     },

@@ -1,6 +1,7 @@
 // Reads a small text file that a setting names.
 
 import { readFile, stat } from "node:fs/promises";
+import { decodeFile } from "@varve/model";
 import { ConfigError } from "../config/config-error.ts";
 
 const fileBytesMax = 1_048_576;
@@ -16,8 +17,8 @@ export async function readSettingFile(key: string, path: string): Promise<string
     const status = await stat(path);
     if (!status.isFile() || status.size > fileBytesMax)
       throw new Error(`it must be a regular file of at most ${fileBytesMax} bytes`);
-    const bytes = await readFile(path);
-    return new TextDecoder(bytes[0] === 0xff && bytes[1] === 0xfe ? "utf-16le" : "utf-8").decode(bytes);
+    // The text around a PEM block may be in any encoding.
+    return decodeFile(await readFile(path));
   } catch (cause) {
     throw new ConfigError(`cannot read ${key} ${path}: ${(cause as Error).message}`, { cause });
   }

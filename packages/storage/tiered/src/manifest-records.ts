@@ -8,7 +8,7 @@ import {
   type CatalogTable,
   catalogKeySeparator,
 } from "@varve/api";
-import { ClusterError, type Offset, type PartitionId, type TopicId } from "@varve/model";
+import { ClusterError, decodeJson, encodeJson, type Offset, type PartitionId, type TopicId } from "@varve/model";
 import type { RemoteSegment } from "./contract.ts";
 import type { Manifest } from "./manifest.ts";
 
@@ -140,11 +140,11 @@ function segmentOf(row: SegmentRow): RemoteSegment {
 }
 
 function encode(value: unknown): Uint8Array {
-  return new TextEncoder().encode(JSON.stringify([formatVersion, value]));
+  return encodeJson([formatVersion, value]);
 }
 
 function decode({ key, value }: CatalogEntry): unknown {
-  const [version, content] = JSON.parse(new TextDecoder().decode(value)) as [number, unknown];
+  const [version, content] = decodeJson<[number, unknown]>(value);
   if (version === formatVersion) return content;
   throw new ClusterError("UNSUPPORTED_VERSION", `the manifest entry ${JSON.stringify(key)} has format ${version}`);
 }

@@ -20,7 +20,7 @@ import {
   toOffset,
   topicName,
 } from "@varve/client";
-import { queueHeaders } from "@varve/model";
+import { decodeJson, decodeUtf8, encodeUtf8, queueHeaders } from "@varve/model";
 
 /**
  * The fields of a fake record, as a producer would send them. `partition`, `offset` and `timestamp` default to 0,
@@ -94,9 +94,6 @@ export interface FakeQueueJobControls extends Omit<FakeJobControls, "acks"> {
   /** The messages passed to `log`. */
   readonly logLines: readonly string[];
 }
-
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();
 
 /**
  * The record that a consumer would get. A typed value is validated, encoded and decoded as in production.
@@ -180,7 +177,7 @@ async function lockedJob(
     deliveryCount,
     signal: controller.signal,
     reportProgress: (json) => {
-      if (typeof json !== "string") progressUpdates.push(JSON.parse(decoder.decode(json)));
+      if (typeof json !== "string") progressUpdates.push(decodeJson(json));
     },
     reportLog: (message) => void logLines.push(message),
     async acknowledge(action) {
@@ -230,7 +227,7 @@ function setIdempotencyKey(record: ConsumerRecord, value: string): void {
 
 function resultOf({ format, bytes }: { readonly format: string; readonly bytes: Uint8Array }): unknown {
   if (format === "bytes") return bytes;
-  return format === "json" ? JSON.parse(decoder.decode(bytes)) : new Error(decoder.decode(bytes));
+  return format === "json" ? decodeJson(bytes) : new Error(decodeUtf8(bytes));
 }
 
 function pairsOf(headers: HeadersInput): readonly (readonly [string, RecordField])[] {
@@ -238,7 +235,7 @@ function pairsOf(headers: HeadersInput): readonly (readonly [string, RecordField
 }
 
 function bytesOf(what: string, field: unknown): Uint8Array | null {
-  if (typeof field === "string") return encoder.encode(field);
+  if (typeof field === "string") return encodeUtf8(field);
   if (field === null || field instanceof Uint8Array) return field;
   throw new TypeError(
     `a fake record's ${what} must be a string, a Uint8Array or null; only a typed topic encodes values`,

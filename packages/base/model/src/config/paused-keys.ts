@@ -2,6 +2,7 @@
 
 import { ClusterError } from "../errors.ts";
 import { parseJsonObject } from "../json.ts";
+import { encodeUtf8 } from "../text.ts";
 
 /** The longest value of `share.paused.keys` in UTF-8. It fits a string of Kafka's protocol. */
 export const pausedKeysBytesMax = 32_000;
@@ -12,15 +13,13 @@ export const pausedKeysBytesMax = 32_000;
  */
 export type PausedKeys = Map<string, number>;
 
-const encoder = new TextEncoder();
-
 /**
  * Parses the queue setting `share.paused.keys`, including the pauses that are over.
  * @throws {ClusterError} INVALID_CONFIG
  */
 export function parsePausedKeys(text: string): PausedKeys {
   if (text === "") return new Map();
-  if (encoder.encode(text).length > pausedKeysBytesMax) {
+  if (encodeUtf8(text).length > pausedKeysBytesMax) {
     const problem = `a queue's paused keys can take at most ${pausedKeysBytesMax} bytes`;
     throw new ClusterError("INVALID_CONFIG", `${problem}; resume some keys, or pause the whole queue`);
   }

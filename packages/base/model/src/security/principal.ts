@@ -1,5 +1,7 @@
 // User names, and the principals that ACLs and `super.users` refer to them by.
 
+import { encodeUtf8 } from "../text.ts";
+
 /** The user of a connection that has not logged in. */
 export const anonymousUser = "ANONYMOUS";
 /** The most UTF-8 bytes in a user name. */
@@ -22,8 +24,7 @@ export function userOf(principal: string): string | undefined {
 /** Returns an error message unless `text` has 1 to `bytesMax` bytes of printable, well-formed text. */
 export function labelProblem(what: string, text: string, bytesMax: number): string | undefined {
   if (text === "") return `${what} is empty`;
-  if (text.length > bytesMax || new TextEncoder().encode(text).length > bytesMax)
-    return `${what} is longer than ${bytesMax} bytes`;
+  if (text.length > bytesMax || encodeUtf8(text).length > bytesMax) return `${what} is longer than ${bytesMax} bytes`;
   return /[\p{Cc}\p{Cs}]/u.test(text) ? `${what} contains a control character` : undefined;
 }
 

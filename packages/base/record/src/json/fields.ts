@@ -1,7 +1,7 @@
 // Converts the JSON source of a key, a value or headers to what is stored. See docs/reference/input.md.
 // All functions take valid JSON, and throw a `ClusterError` with the code INVALID_RECORD.
 
-import { bytesOfLatin1, ClusterError } from "@varve/model";
+import { ClusterError, fromBase64, standardBase64Of } from "@varve/model";
 import { compact, excerpt, membersOf, partsOf, unquote } from "./source.ts";
 
 type Field = string | Uint8Array | null;
@@ -26,7 +26,7 @@ export function toField(source: string): Field {
   if (source === "null") return null;
   if (source[0] === '"') return toText(source);
   const parts = /^\{\s*"b64"\s*:\s*"/.test(source) ? partsOf(source) : [];
-  return parts.length === 2 ? fromBase64(unquote(parts[1]!)) : source;
+  return parts.length === 2 ? parseBase64(unquote(parts[1]!)) : source;
 }
 
 export function toHeaders(source: string): readonly (readonly [name: string, value: Field])[] {
@@ -60,9 +60,9 @@ function toText(source: string): string {
 }
 
 /** Decodes standard or URL-safe base64, with or without padding and line ends. */
-function fromBase64(encoded: string): Uint8Array {
+function parseBase64(encoded: string): Uint8Array {
   const digits = encoded.replaceAll(/[\r\n]/g, "").replace(/==?$/, "");
   if (/[^\w+/-]/.test(digits) || digits.length % 4 === 1)
     throw new ClusterError("INVALID_RECORD", `${excerpt(encoded)} is not base64`);
-  return bytesOfLatin1(atob(digits.replaceAll("-", "+").replaceAll("_", "/")));
+  return fromBase64(standardBase64Of(digits));
 }

@@ -14,7 +14,7 @@ import {
   type ProtoValue,
   protoFieldTypes,
 } from "./proto-file.ts";
-import { decodeUtf8, unescapeBytes } from "./text.ts";
+import { fromByteString, unescapeBytes } from "./text.ts";
 import { edition2023 } from "./to-descriptor.ts";
 
 type Syntax = ProtoFile["syntax"];
@@ -37,7 +37,7 @@ class Node {
 
   texts(name: string): string[] {
     return this.values(name).map((value) =>
-      value.kind === "string" ? decodeUtf8(value.bytes) : value.kind === "literal" ? value.text : "",
+      value.kind === "string" ? fromByteString(value.bytes) : value.kind === "literal" ? value.text : "",
     );
   }
 

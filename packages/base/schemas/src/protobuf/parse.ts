@@ -20,7 +20,7 @@ import {
   protoFieldTypes,
 } from "./proto-file.ts";
 import { Scanner } from "./scanner.ts";
-import { decodeUtf8 } from "./text.ts";
+import { fromByteString } from "./text.ts";
 
 const scalars = protoFieldTypes.filter((type) => type !== "message" && type !== "enum" && type !== "group");
 const labels = ["optional", "required", "repeated"] as const;
@@ -58,7 +58,7 @@ class Parser {
         input.expect(";");
       } else if (input.accept("import")) {
         const modifier = (["public", "weak"] as const).find((word) => input.accept(word));
-        file.imports.push({ path: decodeUtf8(input.string()), modifier });
+        file.imports.push({ path: fromByteString(input.string()), modifier });
         input.expect(";");
       } else input.expect("message");
     }
@@ -177,7 +177,7 @@ class Parser {
     const input = this.#in;
     if (!input.accept("reserved")) return false;
     if (input.atString || input.atIdentifier) {
-      do type.reservedNames.push(input.atString ? decodeUtf8(input.string()) : input.identifier());
+      do type.reservedNames.push(input.atString ? fromByteString(input.string()) : input.identifier());
       while (input.accept(","));
     } else this.#ranges(type.reservedRanges, max);
     input.expect(";");

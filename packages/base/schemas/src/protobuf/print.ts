@@ -13,7 +13,7 @@ import {
   type ProtoRange,
   type ProtoValue,
 } from "./proto-file.ts";
-import { encodeUtf8, quote } from "./text.ts";
+import { quote, toByteString } from "./text.ts";
 
 /**
  * Prints a linked file as .proto text.
@@ -47,7 +47,7 @@ class Printer {
     if (file.package !== "") this.#line(`package ${file.package};`);
     if (file.imports.length > 0) this.#line("");
     for (const { path, modifier } of file.imports)
-      this.#line(`import ${modifier === undefined ? "" : `${modifier} `}${quote(encodeUtf8(path))};`);
+      this.#line(`import ${modifier === undefined ? "" : `${modifier} `}${quote(toByteString(path))};`);
     if (file.options.length > 0) this.#line("");
     this.#scope(file);
     for (const service of file.services) {
@@ -123,7 +123,7 @@ class Printer {
   #reserved(type: ProtoMessage | ProtoEnum, max: number): void {
     for (const range of type.reservedRanges) this.#line(`reserved ${rangeText(range, max)};`);
     for (const name of type.reservedNames)
-      this.#line(`reserved ${type.syntax === "2023" && /^\w+$/.test(name) ? name : quote(encodeUtf8(name))};`);
+      this.#line(`reserved ${type.syntax === "2023" && /^\w+$/.test(name) ? name : quote(toByteString(name))};`);
   }
 
   #block(head: string, options: readonly ProtoOption[], body: () => void): void {

@@ -1,6 +1,7 @@
 // Reads a Protobuf schema from text or from a base64 descriptor, and writes its descriptor.
 
 import type { SchemaDependency } from "@varve/api";
+import { latin1OfBase64, toBase64 } from "@varve/model";
 import { Budget } from "../limits.ts";
 import { fileOfDescriptorTree } from "./from-descriptor.ts";
 import { Linker, type ProtoPool } from "./link.ts";
@@ -21,7 +22,7 @@ export interface LinkedProto extends ProtoSchema {
 export function protoTextOf(source: string, dependencies: readonly SchemaDependency[], budget: Budget): string {
   // No .proto file is valid base64: it has a brace or a semicolon.
   if (!/^[A-Za-z\d+/]+={0,2}$/.test(source) || source.length % 4 !== 0) return source;
-  const bytes = atob(source);
+  const bytes = latin1OfBase64(source);
   const linker = linkerOf(dependencies, budget);
   const decode = (): ProtoFile => {
     const file = fileOfDescriptorTree(codecOf(linker, budget).decode(bytes, fileDescriptor));
@@ -56,7 +57,7 @@ export function linkProto(text: string, dependencies: readonly SchemaDependency[
  */
 export function descriptorOf(schema: LinkedProto, name = "default"): string {
   const file = { ...schema.file, imports: schema.file.imports.filter(({ path }) => schema.paths.has(path)) };
-  return btoa(codecOf(schema, new Budget()).encode(descriptorTreeOf(file, name), fileDescriptor));
+  return toBase64(codecOf(schema, new Budget()).encode(descriptorTreeOf(file, name), fileDescriptor));
 }
 
 function linkerOf(dependencies: readonly SchemaDependency[], budget: Budget): Linker {

@@ -1,15 +1,15 @@
 // Converts between strings, bytes and the quoted strings of .proto files. A "byte string" has one character per byte.
 
-import { bytesOfLatin1, latin1Of } from "@varve/model";
+import { bytesOfLatin1, decodeUtf8, encodeUtf8, latin1Of, withoutBom } from "@varve/model";
 
 const nonAscii = /[\x80-\uffff]/;
 
-export function encodeUtf8(text: string): string {
-  return nonAscii.test(text) ? latin1Of(new TextEncoder().encode(text)) : text;
+export function toByteString(text: string): string {
+  return nonAscii.test(text) ? latin1Of(encodeUtf8(text)) : text;
 }
 
-export function decodeUtf8(byteString: string): string {
-  return nonAscii.test(byteString) ? new TextDecoder().decode(bytesOfLatin1(byteString)) : byteString;
+export function fromByteString(byteString: string): string {
+  return nonAscii.test(byteString) ? withoutBom(decodeUtf8(bytesOfLatin1(byteString))) : byteString;
 }
 
 const escapes: Readonly<Record<string, string>> = { a: "\x07", b: "\b", f: "\f", n: "\n", r: "\r", t: "\t", v: "\v" };
@@ -17,10 +17,10 @@ const escapes: Readonly<Record<string, string>> = { a: "\x07", b: "\b", f: "\f",
 /** Unescapes the content of a .proto string literal. The result has one character per byte. */
 export function unescapeBytes(text: string): string {
   const sequence = /\\(?:([0-7]{1,3})|[xX]([\da-fA-F]{1,2})|(u[\da-fA-F]{4}|U00(?:0[\da-fA-F]|10)[\da-fA-F]{4})|(.))/g;
-  return encodeUtf8(text).replace(sequence, (_, octal?: string, hex?: string, unicode?: string, other = "") => {
+  return toByteString(text).replace(sequence, (_, octal?: string, hex?: string, unicode?: string, other = "") => {
     if (octal !== undefined) return String.fromCharCode(Number.parseInt(octal, 8) & 0xff);
     if (hex !== undefined) return String.fromCharCode(Number.parseInt(hex, 16));
-    if (unicode !== undefined) return encodeUtf8(String.fromCodePoint(Number.parseInt(unicode.slice(1), 16)));
+    if (unicode !== undefined) return toByteString(String.fromCodePoint(Number.parseInt(unicode.slice(1), 16)));
     return escapes[other] ?? other;
   });
 }
@@ -35,7 +35,7 @@ export function escapeBytes(byteString: string): string {
 
 /** Writes bytes as a .proto string literal. Valid UTF-8 stays readable. */
 export function quote(byteString: string): string {
-  const text = decodeUtf8(byteString);
-  if (encodeUtf8(text) !== byteString) return `"${escapeBytes(byteString)}"`;
-  return `"${text.replace(/[^\xa0-\uffff]+/g, (run) => escapeBytes(encodeUtf8(run)))}"`;
+  const text = fromByteString(byteString);
+  if (toByteString(text) !== byteString) return `"${escapeBytes(byteString)}"`;
+  return `"${text.replace(/[^\xa0-\uffff]+/g, (run) => escapeBytes(toByteString(run)))}"`;
 }

@@ -11,7 +11,7 @@ import {
   type ProtoValue,
   protoFieldTypes,
 } from "./proto-file.ts";
-import { encodeUtf8, escapeBytes } from "./text.ts";
+import { escapeBytes, toByteString } from "./text.ts";
 
 export const edition2023 = 1_000;
 
@@ -23,7 +23,7 @@ function tree(members: Readonly<Record<string, Item | readonly Item[]>>): Tree {
   const entries: ProtoOption[] = [];
   for (const [name, items] of Object.entries(members)) {
     for (const item of (Array.isArray(items) ? items : [items]) as readonly Item[]) {
-      if (typeof item === "string") entries.push({ name, value: { kind: "string", bytes: encodeUtf8(item) } });
+      if (typeof item === "string") entries.push({ name, value: { kind: "string", bytes: toByteString(item) } });
       else if (typeof item === "object") entries.push({ name, value: item });
       else if (item !== undefined && item !== false)
         entries.push({ name, value: { kind: "literal", text: `${item}` } });

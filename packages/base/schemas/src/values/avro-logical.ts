@@ -1,5 +1,6 @@
 // Avro's logical types: dates and times as ISO 8601 text, decimals as numbers, and UUIDs.
 
+import { fromHex, toHex } from "@varve/model";
 import { dateText, instantText, isDate, parseDate, parseInstant, parseTimeOfDay, timeOfDayText } from "./times.ts";
 import { mismatch, type Value, ValueError } from "./value.ts";
 
@@ -136,12 +137,4 @@ function twosComplement(integer: bigint, fixedSize: number | undefined): Uint8Ar
   while (BigInt.asIntN(8 * size, integer) !== integer) size += 1;
   const hex = BigInt.asUintN(8 * size, integer).toString(16);
   return fromHex(hex.padStart(2 * size, "0"));
-}
-
-function toHex(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
-}
-
-function fromHex(hex: string): Uint8Array {
-  return Uint8Array.from(hex.match(/../g)!, (pair) => Number.parseInt(pair, 16));
 }

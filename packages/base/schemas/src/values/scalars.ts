@@ -1,6 +1,6 @@
 // Converts the numbers, bytes and text that Avro and Protobuf share, between wire values and what people write.
 
-import { bytesOfLatin1 } from "@varve/model";
+import { encodeUtf8, exactTextOf, fromBase64, standardBase64Of } from "@varve/model";
 import { mismatch, ValueError } from "./value.ts";
 
 export function narrowed(integer: bigint): number | bigint {
@@ -64,25 +64,20 @@ export function toBytes(value: unknown): Uint8Array {
   if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
   if (typeof value !== "string") throw mismatch("bytes in base64", value);
   try {
-    return bytesOfLatin1(atob(value.replaceAll("-", "+").replaceAll("_", "/")));
+    return fromBase64(standardBase64Of(value));
   } catch {
     throw new ValueError("expected bytes in base64, got other text");
   }
 }
-
-const strictUtf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-const encoder = new TextEncoder();
 
 /**
  * Decodes UTF-8.
  * @throws {ValueError} if the bytes are invalid.
  */
 export function fromUtf8(bytes: Uint8Array): string {
-  try {
-    return strictUtf8.decode(bytes);
-  } catch {
-    throw new ValueError("the text is not UTF-8");
-  }
+  const text = exactTextOf(bytes);
+  if (text === undefined) throw new ValueError("the text is not UTF-8");
+  return text;
 }
 
 /**
@@ -91,5 +86,5 @@ export function fromUtf8(bytes: Uint8Array): string {
  */
 export function toUtf8(value: unknown): Uint8Array {
   if (typeof value !== "string") throw mismatch("a string", value);
-  return encoder.encode(value);
+  return encodeUtf8(value);
 }

@@ -2,7 +2,7 @@
 
 import type { InspectedJob, JobInspection, JobSummary, Outcome } from "@varve/api";
 import { summaryOf, toJob } from "@varve/coordinators";
-import { ClusterError, failureOf, type Offset, type PartitionId, queueHeaders } from "@varve/model";
+import { ClusterError, decodeUtf8, failureOf, type Offset, type PartitionId, queueHeaders } from "@varve/model";
 import { turn } from "@varve/runtime";
 import { type LedPartition, RecordChecks } from "../jobs/reused-offsets.ts";
 import { SearchProgress } from "../jobs/search-progress.ts";
@@ -20,7 +20,6 @@ const readMsMax = 2_000;
 /** How long one job lookup may spend searching the part of the log that the queue has not turned into jobs yet. */
 const searchMsMax = 5_000;
 const progress = new SearchProgress();
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export function inspectJobs(
   context: QueueContext,
@@ -172,5 +171,5 @@ function idOf(run: RecordRun): string | undefined {
 
 function headerOf({ rules }: RecordRun, name: string): string | undefined {
   const value = rules.findLast(({ key }) => key === name)?.value;
-  return value ? decoder.decode(value) : undefined;
+  return value ? decodeUtf8(value) : undefined;
 }

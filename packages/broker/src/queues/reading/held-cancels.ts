@@ -1,7 +1,7 @@
 // Finds the committed cancels that lie behind another, open transaction. A queue reads nothing there, so it would
 // start their jobs.
 
-import { ClusterError, queueHeaders } from "@varve/model";
+import { ClusterError, latin1Of, queueHeaders } from "@varve/model";
 import { producerIdOf } from "@varve/record";
 import { isOpen } from "../jobs/unstable-jobs.ts";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
@@ -15,7 +15,6 @@ import type { RecordRun } from "../records/record-run.ts";
  * the queue has read some of them.
  */
 const cancelsMax = 10_000;
-const decoder = new TextDecoder("latin1");
 
 /**
  * Finds the committed cancel records above the last stable offset, where a queue cannot read, so that their jobs
@@ -62,7 +61,7 @@ export class HeldCancels {
    */
   cancels(offset: number, run: RecordRun): boolean {
     const jobId = headerOf(run, queueHeaders.jobId);
-    return jobId.length > 0 && offset < (this.#committed.get(decoder.decode(jobId)) ?? 0);
+    return jobId.length > 0 && offset < (this.#committed.get(latin1Of(jobId)) ?? 0);
   }
 
   /** Forgets the job cancellations whose records the queue has read by now, and so has applied itself. */
@@ -129,7 +128,7 @@ export class HeldCancels {
       first < lastStableOffset ? { runs: [], nextOffset: lastStableOffset } : await this.#read(first);
     for (const run of runs) {
       if (!ended.has(run.offset)) continue;
-      const jobId = decoder.decode(headerOf(run, queueHeaders.cancel));
+      const jobId = latin1Of(headerOf(run, queueHeaders.cancel));
       this.#committed.set(jobId, Math.max(run.offset, this.#committed.get(jobId) ?? 0));
     }
     for (const [producerId, offsets] of this.#candidates) {

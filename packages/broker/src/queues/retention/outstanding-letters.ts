@@ -5,6 +5,7 @@ import { offsetsTopicOf } from "@varve/metadata";
 import {
   ClusterError,
   deadLetterHeaderPrefix,
+  decodeUtf8,
   failureOf,
   type Offset,
   type PartitionId,
@@ -18,7 +19,6 @@ import { isCoordinatorMoving, type QueueRouter } from "../routing/queue-router.t
 
 const searchStepBytes = 262_144;
 const groupHeader = `${deadLetterHeaderPrefix}group`;
-const decoder = new TextDecoder();
 
 export interface LetterSearch {
   readonly broker: BrokerContext;
@@ -49,7 +49,7 @@ export async function firstOutstandingLetter(
     if (read.kind !== "batches" || read.nextOffset <= from) return from;
     for (const { offset, headers } of read.chunks.flatMap((chunk) => recordsIn(broker, chunk))) {
       const group = headers.findLast(({ key }) => key === groupHeader)?.value;
-      if (group && offset >= (settledEnds.get(decoder.decode(group)) ?? end)) return Math.min(offset, end) as Offset;
+      if (group && offset >= (settledEnds.get(decodeUtf8(group)) ?? end)) return Math.min(offset, end) as Offset;
     }
     from = read.nextOffset;
   }

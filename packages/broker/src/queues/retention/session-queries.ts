@@ -3,7 +3,16 @@
 // disconnected or reconnected.
 
 import { type UnreadQuery, unreadOffsetService } from "@varve/api";
-import { ClusterError, type Failure, failureOf, type NodeId, type Offset, offsetZero } from "@varve/model";
+import {
+  ClusterError,
+  decodeUtf8,
+  encodeJson,
+  type Failure,
+  failureOf,
+  type NodeId,
+  type Offset,
+  offsetZero,
+} from "@varve/model";
 import { attempt } from "../../calls/attempt.ts";
 import type { BrokerContext } from "../../context.ts";
 
@@ -64,12 +73,12 @@ export class SessionQueries {
   /** @returns undefined if the node is not configured for MQTT. */
   async #ask(nodeId: NodeId, query: UnreadQuery): Promise<SessionLimit | undefined> {
     const { clock, callGateway } = this.#broker;
-    const request = new TextEncoder().encode(JSON.stringify(query));
+    const request = encodeJson(query);
     try {
       const call = async (signal: AbortSignal) => callGateway?.(nodeId, unreadOffsetService, request, signal);
       const response = await attempt(clock, queryTimeoutMs, this.#signal, call);
       if (response === undefined) return undefined;
-      const offset = Number(new TextDecoder().decode(response));
+      const offset = Number(decodeUtf8(response));
       if (!Number.isSafeInteger(offset)) throw new ClusterError("INVALID_REQUEST", "the response is not an offset");
       return { offset: offset as Offset, nodeId };
     } catch (error) {

@@ -1,8 +1,8 @@
 // Reads the JSON of RabbitMQ's definition exports, of a cluster or of one virtual host.
 
+import { tryDecodeFile } from "@varve/model";
 import { CommandError } from "../../failures/failure.ts";
 import { inputName, readInput } from "../../files/read-input.ts";
-import { encodingOf } from "../../parsing/encodings.ts";
 import { printable } from "../../terminal/table.ts";
 
 export type JsonObject = Readonly<Record<string, unknown>>;
@@ -85,12 +85,13 @@ export async function readDefinitionsFile(path: string, signal: AbortSignal): Pr
 }
 
 export function parseDefinitions(name: string, bytes: Uint8Array): Fields {
+  const text = tryDecodeFile(bytes);
+  if (text === undefined) throw invalid(name, "this is not UTF-8 or UTF-16 text; is it compressed?");
   let parsed: unknown;
   try {
-    parsed = JSON.parse(new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes));
+    parsed = JSON.parse(text);
   } catch (error) {
-    if (!(error instanceof SyntaxError)) throw invalid(name, "this is not UTF-8 or UTF-16 text; is it compressed?");
-    throw invalid(name, `invalid JSON: ${error.message.replace(/, (\.\.\.)?".*/s, "")}`);
+    throw invalid(name, `invalid JSON: ${(error as SyntaxError).message.replace(/, (\.\.\.)?".*/s, "")}`);
   }
   const file = new Fields(parsed, name);
   if (!["vhosts", "exchanges", "queues", "bindings", "policies", "users"].some((key) => key in file.values))

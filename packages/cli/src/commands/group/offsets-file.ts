@@ -2,10 +2,9 @@
 // spreadsheet.
 
 import type { GroupSubscription, SeekOffset } from "@varve/client";
-import { commitOffsetsMax } from "@varve/model";
+import { commitOffsetsMax, tryDecodeFile } from "@varve/model";
 import { CommandError } from "../../failures/failure.ts";
 import { inputName, readInput } from "../../files/read-input.ts";
-import { encodingOf } from "../../parsing/encodings.ts";
 import { printable } from "../../terminal/table.ts";
 
 const fileBytesMax = 16_777_216;
@@ -38,8 +37,9 @@ export async function readOffsetsFile(path: string, signal: AbortSignal): Promis
 }
 
 export function parseOffsets(name: string, bytes: Uint8Array): OffsetsFile {
-  const text = new TextDecoder(encodingOf(bytes)).decode(bytes);
-  if (text.includes("\0")) throw invalid(name, "this is not a text file; is it compressed, or a workbook?");
+  const text = tryDecodeFile(bytes);
+  if (text === undefined || text.includes("\0"))
+    throw invalid(name, "this is not a text file in UTF-8 or UTF-16; is it compressed, a workbook, or in Latin-1?");
   const offsets = new Map<string, SeekOffset>();
   let subscription = commentedSubscription(name, text);
   for (const entry of /^\s*[[{]/.test(text) ? jsonEntries(name, text) : lineEntries(name, text)) {

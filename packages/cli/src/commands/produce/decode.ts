@@ -4,7 +4,8 @@ import { Buffer } from "node:buffer";
 import { pipeline } from "node:stream";
 import { TextDecoder } from "node:util";
 import { createGunzip } from "node:zlib";
-import { encodingOf, foreignFormatOf } from "../../parsing/encodings.ts";
+import { encodingOf } from "@varve/model";
+import { foreignFormatOf } from "../../parsing/encodings.ts";
 import { InputError } from "./input-record.ts";
 
 type Chunks = AsyncIterable<Buffer>;
@@ -88,8 +89,13 @@ async function* gunzip(chunks: Chunks): Chunks {
   }
 }
 
+/** @throws {RangeError} if no encoding has that label. */
+export function decoderOf(label: string): TextDecoder {
+  return new TextDecoder(label, { fatal: true });
+}
+
 async function* transcode(chunks: Chunks, encoding: string): Chunks {
-  const decoder = new TextDecoder(encoding, { fatal: true });
+  const decoder = decoderOf(encoding);
   try {
     for await (const chunk of chunks) yield Buffer.from(decoder.decode(chunk, { stream: true }));
     yield Buffer.from(decoder.decode());

@@ -4,7 +4,7 @@ import type { Buffer } from "node:buffer";
 import { UsageError } from "../../definition/command.ts";
 import type { FlagValues } from "../../definition/flags.ts";
 import { separatorBytes } from "../../parsing/line-formats.ts";
-import { decode, skipLines } from "./decode.ts";
+import { decode, decoderOf, skipLines } from "./decode.ts";
 import type { InputRecords } from "./input-record.ts";
 import { readJson } from "./json.ts";
 import type { produceFlags } from "./produce-flags.ts";
@@ -75,7 +75,7 @@ export function readerFor(
 
 function parseEncoding(label: string): string {
   try {
-    return new TextDecoder(label).encoding;
+    return decoderOf(label).encoding;
   } catch {
     throw new UsageError([
       `--encoding is a name such as windows-1252, utf-16le or shift_jis, not ${JSON.stringify(label)}`,

@@ -1,10 +1,9 @@
 // Reads the file of --plan, which `varve replay plan --format json` has written.
 
-import { tryParseJson } from "@varve/model";
+import { tryDecodeFile, tryParseJson } from "@varve/model";
 import type { ReplayPlan } from "@varve/replay";
 import { CommandError } from "../../failures/failure.ts";
 import { inputName, readInput } from "../../files/read-input.ts";
-import { encodingOf } from "../../parsing/encodings.ts";
 import { printable } from "../../terminal/table.ts";
 
 const fileBytesMax = 16_777_216;
@@ -15,7 +14,10 @@ const fileBytesMax = 16_777_216;
  */
 export async function readPlan(path: string, signal: AbortSignal): Promise<ReplayPlan> {
   const bytes = await readInput(path, fileBytesMax, signal);
-  const plan = bytes && (tryParseJson(new TextDecoder(encodingOf(bytes)).decode(bytes)) as ReplayPlan | undefined);
+  const text = bytes === undefined ? "" : tryDecodeFile(bytes);
+  if (text === undefined)
+    throw new CommandError("usage", `${printable(inputName(path))} is not UTF-8 or UTF-16 text; save it as UTF-8`);
+  const plan = tryParseJson(text) as ReplayPlan | undefined;
   const { topic, partitions = [], where = "" } = Object(plan?.selection) as Partial<ReplayPlan["selection"]>;
   if (typeof topic === "string" && Array.isArray(partitions) && typeof where === "string") return plan!;
   const help = "`varve replay plan … --format json > plan.json` writes one.";

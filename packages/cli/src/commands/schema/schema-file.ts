@@ -3,11 +3,12 @@
 import { Buffer } from "node:buffer";
 import type { SchemaFormat, SchemaInput, SchemaReference } from "@varve/client";
 import { parseSchemaSelector } from "@varve/client/tooling";
+import { tryDecodeFile } from "@varve/model";
 import { schemaLimits } from "@varve/schemas";
 import { type Invocation, UsageError } from "../../definition/command.ts";
 import { CommandError } from "../../failures/failure.ts";
 import { inputName, readInput } from "../../files/read-input.ts";
-import { encodingOf, foreignFormatOf } from "../../parsing/encodings.ts";
+import { foreignFormatOf } from "../../parsing/encodings.ts";
 import { printable } from "../../terminal/table.ts";
 import type { fileFlags } from "./flags.ts";
 
@@ -33,12 +34,8 @@ export async function readSchemaFile(
   if (bytes === undefined) throw unreadable(`is larger than a schema may be, ${textBytesMax} bytes`);
   const foreign = foreignFormatOf(Buffer.from(bytes));
   if (foreign !== undefined) throw unreadable(`is not a schema's text, but ${foreign.replace(/; export.*/, "")}`);
-  let text: string;
-  try {
-    text = new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes).replaceAll(/\r\n?/g, "\n");
-  } catch {
-    throw unreadable("is not UTF-8; convert it, as in iconv -f windows-1252 -t utf-8");
-  }
+  const text = tryDecodeFile(bytes)?.replaceAll(/\r\n?/g, "\n");
+  if (text === undefined) throw unreadable("is not UTF-8; convert it, as in iconv -f windows-1252 -t utf-8");
   if (text.trim() === "") throw unreadable("is empty");
   if (Buffer.byteLength(text) > textBytesMax) throw unreadable(`is larger than a schema may be, ${textBytesMax} bytes`);
   const format = (flags.type?.toUpperCase() as SchemaFormat | undefined) ?? formatOf(path, text);

@@ -1,9 +1,7 @@
 // A consumed record. Its key, value and header values are views into the fetch response.
 
-import { brandClass, exactTextOf, type Offset, type TopicId, toBase64 } from "@varve/model";
+import { brandClass, decodeUtf8, exactTextOf, type Offset, type TopicId, toBase64, withoutBom } from "@varve/model";
 import { idempotencyKeyOf, type RecordHeader } from "@varve/record";
-
-const decoder = new TextDecoder();
 
 /**
  * A key, value or header value in JSON: text if the bytes are valid UTF-8, otherwise base64, as in
@@ -85,28 +83,28 @@ export class ConsumerRecord {
     return idempotencyKeyOf(this, this.#topicId ?? this.topic);
   }
 
-  /** The value as UTF-8; "" for null. */
+  /** The value as UTF-8, with any byte order mark; "" for null. */
   text(): string {
-    return this.value === null ? "" : decoder.decode(this.value);
+    return this.value === null ? "" : decodeUtf8(this.value);
   }
 
-  /** The key as UTF-8; undefined for null. */
+  /** The key as UTF-8, with any byte order mark; undefined for null. */
   keyText(): string | undefined {
-    return this.key === null ? undefined : decoder.decode(this.key);
+    return this.key === null ? undefined : decodeUtf8(this.key);
   }
 
   /**
-   * Parses the value as JSON.
+   * Parses the value as JSON, after any byte order mark.
    * @throws {SyntaxError} if it is not valid JSON.
    */
   json<T = unknown>(): T {
-    return JSON.parse(this.text()) as T;
+    return JSON.parse(withoutBom(this.text())) as T;
   }
 
   /** The first header of that name as UTF-8; undefined when there is none. */
   header(key: string): string | undefined {
     for (const header of this.headers)
-      if (header.key === key) return header.value === null ? undefined : decoder.decode(header.value);
+      if (header.key === key) return header.value === null ? undefined : decodeUtf8(header.value);
     return undefined;
   }
 

@@ -1,19 +1,19 @@
 // Moves trace context into and out of record headers, in the format of the application's propagator.
 
 import type { Context, TextMapGetter, TextMapPropagator, TextMapSetter } from "@opentelemetry/api";
+import { decodeUtf8 } from "@varve/model";
 import type { HeaderField } from "@varve/record";
 import { rootContext } from "./open-telemetry.ts";
 
 /** The size of baggage that W3C requires propagators to accept. A longer header is not decoded. */
 const headerBytesMax = 8_192;
-const decoder = new TextDecoder();
 
 const getter: TextMapGetter<readonly HeaderField[]> = {
   keys: (headers) => headers.map(({ key }) => key),
   get(headers, name) {
     const value = headers.find(({ key }) => key === name)?.value;
     if (value === undefined || value === null || value.length > headerBytesMax) return undefined;
-    return typeof value === "string" ? value : decoder.decode(value);
+    return typeof value === "string" ? value : decodeUtf8(value);
   },
 };
 

@@ -1,6 +1,6 @@
 // Checks the id, receipt or position by which a caller names a job.
 
-import { ClusterError, jobIdBytesMax, type Offset, validateTopicName } from "@varve/model";
+import { ClusterError, encodeUtf8, jobIdBytesMax, type Offset, validateTopicName } from "@varve/model";
 import { describeValue } from "../../base/errors/describe-value.ts";
 import type { JobPosition, JobRef } from "./job-status.ts";
 
@@ -24,7 +24,7 @@ export function parseRef(
   // A receipt has its epoch only in its JSON.
   const leaderEpoch = given.leaderEpoch ?? (given as { toJSON?(): typeof given }).toJSON?.()?.leaderEpoch;
   if (jobId !== undefined) {
-    const bytes = typeof jobId === "string" ? new TextEncoder().encode(jobId).length : 0;
+    const bytes = typeof jobId === "string" ? encodeUtf8(jobId).length : 0;
     if (bytes < 1 || bytes > jobIdBytesMax) throw invalidRef(`a job id is a string of 1 to ${jobIdBytesMax} bytes`);
   }
   if (offset === undefined) {

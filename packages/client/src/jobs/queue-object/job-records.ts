@@ -1,6 +1,6 @@
 // Turns a job that is to be added into a record.
 
-import { jobDelayMsMax, jobIdBytesMax, queueHeaders } from "@varve/model";
+import { encodeUtf8, jobDelayMsMax, jobIdBytesMax, queueHeaders } from "@varve/model";
 import type { RecordField } from "@varve/record";
 import { andThen, type MaybePromise } from "../../base/async/maybe-promise.ts";
 import { describeValue } from "../../base/errors/describe-value.ts";
@@ -47,7 +47,6 @@ export const flowJobOptionNames = [
 export const addOptionNames: readonly string[] = [...flowJobOptionNames, "id", "deduplication"];
 
 const storedModes = { drop: "drop", replace: "replace", debounce: "keepLast", keepLast: "keepLast" } as const;
-const encoder = new TextEncoder();
 
 /**
  * Validates a job's data and options, and encodes them as a record. Returns a promise only if the schema
@@ -135,6 +134,6 @@ function deduplicationHeaders(kinds: JobKinds, given: Deduplication, options: Ad
 
 function checkId(kinds: JobKinds, option: string, id: string): void {
   const isId = typeof id === "string" && id !== "" && id.isWellFormed();
-  if (!isId || (id.length > jobIdBytesMax / 3 && encoder.encode(id).length > jobIdBytesMax))
+  if (!isId || (id.length > jobIdBytesMax / 3 && encodeUtf8(id).length > jobIdBytesMax))
     throw kinds.invalid(`${option} is ${describeValue(id)}; it must be a string of 1 to ${jobIdBytesMax} bytes`);
 }

@@ -1,6 +1,6 @@
 // Pauses record keys on behalf of a `queue.work` worker's handlers, and tells whether a running job blocks others.
 
-import { ClusterError, queueHeaders } from "@varve/model";
+import { ClusterError, exactTextOf, queueHeaders } from "@varve/model";
 import { Job } from "../../log/job-records/job.ts";
 import { textOf } from "../../log/job-records/job-fields.ts";
 import type { QueueHost } from "./queue-host.ts";
@@ -11,7 +11,6 @@ import type { QueueHost } from "./queue-host.ts";
  * then none is left in its prefetch buffer.
  */
 const prefetchedMs = 500;
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true, fatal: true });
 
 /**
  * Pauses keys on behalf of one worker's handlers. The broker cannot stop jobs that the worker has
@@ -95,9 +94,5 @@ export function pausableKeyOf(job: Job): string {
 }
 
 function keyTextOf({ key }: Job): string | undefined {
-  try {
-    return key === null ? undefined : decoder.decode(key);
-  } catch {
-    return undefined;
-  }
+  return key === null ? undefined : exactTextOf(key);
 }

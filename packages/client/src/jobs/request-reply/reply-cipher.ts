@@ -1,5 +1,6 @@
 // Encrypts a reply for its caller, since all callers of a topic may read its reply topic. See docs/formats/messages.md.
 
+import { decodeUtf8, encodeUtf8, fromBase64, toBase64 } from "@varve/model";
 import type { RecordField } from "@varve/record";
 import type { Entropy, Hashing } from "@varve/runtime";
 import { ConsumerRecord } from "../../base/records/consumer-record.ts";
@@ -9,8 +10,6 @@ import { requestHeaders } from "./request-protocol.ts";
 
 /** The most peers whose shared keys are cached. Deriving one takes far longer than encrypting a reply. */
 const peersMax = 1_000;
-const utf8 = new TextEncoder();
-const text = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** The key pair of one caller or server. It lives only in memory. */
 export class ReplyCipher {
@@ -30,7 +29,7 @@ export class ReplyCipher {
     this.#hashing = hashing;
     this.#entropy = entropy;
     this.#pair = hashing.keyPair(entropy.bytes(31));
-    this.publicKey = btoa(String.fromCharCode(...this.#pair.publicKey));
+    this.publicKey = toBase64(this.#pair.publicKey);
   }
 
   /** Returns the key that is shared with the owner of a public key, or undefined if that is malformed. */
@@ -40,7 +39,7 @@ export class ReplyCipher {
     if (peerKey.length !== this.publicKey.length) return undefined;
     if (keys.size >= peersMax) keys.delete(keys.keys().next().value!);
     try {
-      keys.set(peerKey, this.#pair.sharedKey(Uint8Array.from(atob(peerKey), (unit) => unit.charCodeAt(0))));
+      keys.set(peerKey, this.#pair.sharedKey(fromBase64(peerKey)));
     } catch {}
     return keys.get(peerKey);
   }
@@ -58,7 +57,7 @@ export class ReplyCipher {
     try {
       const [value = null, ...fields] = splitFields(this.#hashing.unseal(this.keyFor(serverKey)!, stored.value!));
       const own = fields.flatMap((name, at) =>
-        at % 2 === 0 ? { key: text.decode(name!), value: fields[at + 1]! } : [],
+        at % 2 === 0 ? { key: decodeUtf8(name!), value: fields[at + 1]! } : [],
       );
       // Tracing adds its headers after the encryption.
       const headers = [...own, ...stored.headers.filter((header) => header.key !== requestHeaders.sealedBy)];
@@ -71,7 +70,7 @@ export class ReplyCipher {
 
 /** Writes each field behind its length, which is -1 for null. */
 function joinFields(fields: readonly RecordField[]): Uint8Array {
-  const parts = fields.map((field) => (typeof field === "string" ? utf8.encode(field) : field));
+  const parts = fields.map((field) => (typeof field === "string" ? encodeUtf8(field) : field));
   const data = new Uint8Array(parts.reduce((sum, part) => sum + 4 + (part?.length ?? 0), 0));
   const view = new DataView(data.buffer);
   let at = 0;

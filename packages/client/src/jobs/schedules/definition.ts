@@ -2,7 +2,14 @@
 // which the wire would coerce.
 
 import type { MissedTickRule, ScheduleDefinition, ScheduleDescription, ScheduleTiming } from "@varve/api";
-import { ClusterError, type DeduplicationMode, queueHeaders, scheduleLimits } from "@varve/model";
+import {
+  ClusterError,
+  type DeduplicationMode,
+  decodeUtf8,
+  encodeUtf8,
+  queueHeaders,
+  scheduleLimits,
+} from "@varve/model";
 import type { RecordField } from "@varve/record";
 import { type DateLike, describeValue, isDate } from "../../base/errors/describe-value.ts";
 import { checkNames } from "../../base/options/option-names.ts";
@@ -85,7 +92,6 @@ const ruleNames = ["priority", "expiresInMs", "overlap", "limit", "missed", "gra
 /** The deduplication mode that implements each `overlap` rule. All jobs of one schedule share a deduplication id. */
 const overlapModes = { skip: "drop", keepLast: "keepLast" } as const satisfies Record<string, DeduplicationMode>;
 const overlapHeaders: readonly string[] = [queueHeaders.deduplicationId, queueHeaders.deduplicationMode];
-const encoder = new TextEncoder();
 
 /**
  * Checks the types of a schedule's times, and converts them for a request.
@@ -141,7 +147,7 @@ export function toSchedule({ name, definition, ...status }: ScheduleDescription)
   const { timing, topic, key = null, value = null, headers, ...rules } = definition;
   const { startAtMs: startAt, endAtMs: endAt, ...times } = timing;
   const [id, mode] = overlapHeaders.map((wanted) =>
-    new TextDecoder().decode(headers.findLast((header) => header.key === wanted)?.value ?? new Uint8Array(0)),
+    decodeUtf8(headers.findLast((header) => header.key === wanted)?.value ?? new Uint8Array(0)),
   );
   const overlap = id !== overlapIdOf(name) ? undefined : mode === "drop" ? "skip" : "keepLast";
   const own = headers.filter((header) => overlap === undefined || !overlapHeaders.includes(header.key));
@@ -185,7 +191,7 @@ export function checkInteger(name: string, value: number | undefined, bound: num
  */
 function toBytes(field: RecordField): Uint8Array | undefined {
   if (field === null) return undefined;
-  return typeof field === "string" ? encoder.encode(field) : new Uint8Array(field);
+  return typeof field === "string" ? encodeUtf8(field) : new Uint8Array(field);
 }
 
 function invalid(message: string): ClusterError {

@@ -2,7 +2,7 @@
 // lock, and a result with the accept.
 
 import type { JobAction, JobReport } from "@varve/api";
-import { logTimeOf, newestLines } from "@varve/model";
+import { decodeUtf8, logTimeOf, newestLines } from "@varve/model";
 import type { Timer } from "@varve/runtime";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { EncodedProgress } from "../../log/job-records/job-values.ts";
@@ -69,7 +69,7 @@ export class JobReports {
    */
   finish(lease: Lease, action: JobAction): JobAction {
     if (action.result?.format === "error") {
-      const problem = new TextDecoder().decode(action.result.bytes);
+      const problem = decodeUtf8(action.result.bytes);
       this.#warn("result", `the job at ${lease.name} is accepted without its result, because ${problem}`);
     }
     const report = this.#unconfirmed.size === 0 ? undefined : this.#unconfirmed.get(lease);

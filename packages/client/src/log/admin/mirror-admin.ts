@@ -1,7 +1,7 @@
 // `varve.admin.mirrors`: copies another cluster's topics into this one, at the same offsets.
 
 import type { MirrorAction, MirroredTopicStatus, MirrorPlan, MirrorStatus, SourceLogin } from "@varve/api";
-import { ClusterError, type MirrorKey, parseMirrorConfig } from "@varve/model";
+import { ClusterError, encodeUtf8, type MirrorKey, parseMirrorConfig } from "@varve/model";
 import { murmur2 } from "@varve/record";
 import { sleep } from "@varve/runtime";
 import type { CallOptions } from "../../base/options/call-options.ts";
@@ -141,7 +141,7 @@ export class MirrorAdmin {
       return this.#promoteAll(name, options);
     }
     // The topics wait in a mirror of their own. Its name follows from the pattern, so a repeated call finds it.
-    const hash = murmur2(new TextEncoder().encode(topics)) >>> 0;
+    const hash = murmur2(encodeUtf8(topics)) >>> 0;
     const newName = `${name.slice(0, splitNameLengthMax)}.${hash.toString(16).padStart(8, "0")}`;
     await this.#change(name, { kind: "split", topics, newName }, options);
     await this.#promoteAll(newName, options);

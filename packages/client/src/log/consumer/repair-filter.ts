@@ -1,6 +1,7 @@
 // Applies a partition's running repair to the records that a group member fetches.
 
 import type { PartitionRepair } from "@varve/api";
+import { encodeUtf8 } from "@varve/model";
 import { type RecordHeader, repairHeader } from "@varve/record";
 import { OffsetSet } from "../../base/records/offset-set.ts";
 
@@ -18,7 +19,7 @@ export class RepairFilter {
     this.#leaderEpoch = leaderEpoch;
     this.#finished = OffsetSet.parse(finished);
     this.#renewed = OffsetSet.parse(renewed);
-    this.#header = { key: repairHeader, value: new TextEncoder().encode(id) };
+    this.#header = { key: repairHeader, value: encodeUtf8(id) };
   }
 
   /** Whether the group has finished all records from `from` to below `to`, and does not get them again. */

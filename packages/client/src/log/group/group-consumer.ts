@@ -1,6 +1,13 @@
 // The public API of a group member that is read with `for await`.
 
-import { ClusterError, type LogPlaceInput, type Offset, offsetMetadataBytesMax, toOffset } from "@varve/model";
+import {
+  ClusterError,
+  encodeUtf8,
+  type LogPlaceInput,
+  type Offset,
+  offsetMetadataBytesMax,
+  toOffset,
+} from "@varve/model";
 import { untilAborted } from "@varve/runtime";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import { ConsumerRecord } from "../../base/records/consumer-record.ts";
@@ -113,7 +120,7 @@ export class GroupConsumer implements AsyncIterable<ConsumerRecord>, AsyncDispos
   ): Promise<void> {
     signal?.throwIfAborted();
     if (typeof metadata !== "string") throw new ClusterError("INVALID_REQUEST", "offset metadata must be a string");
-    if (new TextEncoder().encode(metadata).length > offsetMetadataBytesMax)
+    if (encodeUtf8(metadata).length > offsetMetadataBytesMax)
       throw new ClusterError(
         "OFFSET_METADATA_TOO_LARGE",
         `offset metadata is limited to ${offsetMetadataBytesMax} bytes`,

@@ -1,11 +1,9 @@
 // Reads a job's id, name and options from its record. As in the broker, the last header of a name counts.
 
-import { queueHeaders, workerHeaders } from "@varve/model";
+import { decodeUtf8, queueHeaders, workerHeaders } from "@varve/model";
 import type { LogRecord } from "@varve/record";
 
 type Headers = Pick<LogRecord, "headers">;
-
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export function idOf(record: Headers): string | undefined {
   return textOf(record, queueHeaders.jobId);
@@ -54,5 +52,5 @@ function integerOf(record: Headers, name: string): number | undefined {
 export function textOf({ headers }: Headers, name: string): string | undefined {
   if (headers.length === 0) return undefined;
   const value = headers.findLast(({ key }) => key === name)?.value;
-  return value ? decoder.decode(value) : undefined;
+  return value ? decodeUtf8(value) : undefined;
 }

@@ -1,7 +1,16 @@
 // Encodes and decodes the results and the progress of jobs.
 
 import type { JobAction, JobResult } from "@varve/api";
-import { brandClass, jobProgressBytesMax, jobResultBytesMax, queueHeaders, toFailure } from "@varve/model";
+import {
+  brandClass,
+  decodeUtf8,
+  encodeUtf8,
+  jobProgressBytesMax,
+  jobResultBytesMax,
+  queueHeaders,
+  toFailure,
+  withoutBom,
+} from "@varve/model";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import { parseUntypedJson } from "../../base/records/exact-json.ts";
 
@@ -11,8 +20,6 @@ export interface StoredResult {
   readonly problem: string | undefined;
 }
 
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();
 const problemLengthMax = 500;
 
 /** A handler's return value that its result schema has already encoded or rejected. It is stored as it is. */
@@ -35,7 +42,7 @@ export class EncodedResult {
 export function keepsResult({ headers }: Pick<ConsumerRecord, "headers">): boolean {
   const value =
     headers.length === 0 ? undefined : headers.findLast(({ key }) => key === queueHeaders.keepResult)?.value;
-  return value?.length === 1 && decoder.decode(value) === "1";
+  return value?.length === 1 && decodeUtf8(value) === "1";
 }
 
 export function acceptWith(value: unknown): JobAction {
@@ -58,10 +65,10 @@ function encodeResult(value: unknown): JobResult | undefined {
 
 export function decodeResult(result: JobResult | undefined): StoredResult {
   if (result === undefined) return { value: undefined, problem: undefined };
-  if (result.format === "error") return { value: undefined, problem: decoder.decode(result.bytes) };
+  if (result.format === "error") return { value: undefined, problem: decodeUtf8(result.bytes) };
   if (result.format === "bytes") return { value: new Uint8Array(result.bytes), problem: undefined };
   try {
-    return { value: parseUntypedJson(decoder.decode(result.bytes)), problem: undefined };
+    return { value: parseUntypedJson(withoutBom(decodeUtf8(result.bytes))), problem: undefined };
   } catch (error) {
     return { value: undefined, problem: `the worker sent invalid JSON: ${toFailure(error).message}` };
   }
@@ -88,9 +95,9 @@ export function encodeProgress(value: unknown): EncodedProgress {
 /** Parses a job's stored progress as JSON. Other clients may store any text, which is returned as a string. */
 export function decodeProgress(bytes: Uint8Array): unknown {
   if (bytes.length === 0) return undefined;
-  const text = decoder.decode(bytes);
+  const text = decodeUtf8(bytes);
   try {
-    return parseUntypedJson(text);
+    return parseUntypedJson(withoutBom(text));
   } catch {
     return text;
   }
@@ -115,7 +122,7 @@ function rejectLossy(this: Record<string, unknown>, key: string, value: unknown)
 function toJson(value: unknown, replacer?: typeof rejectLossy): Uint8Array {
   const text: string | undefined = JSON.stringify(value, replacer);
   if (text === undefined) throw new TypeError(`its type is ${typeof value}`);
-  return encoder.encode(text);
+  return encodeUtf8(text);
 }
 
 /** The stored form of an encoded return value, or an "error" result if it exceeds `jobResultBytesMax`. */
@@ -128,5 +135,5 @@ export function resultOf(format: "bytes" | "json", bytes: Uint8Array): JobResult
 
 /** An "error" result, which tells the job's sender why the return value was not stored. */
 export function noResult(problem: string): JobResult {
-  return { format: "error", bytes: encoder.encode(problem.slice(0, problemLengthMax)) };
+  return { format: "error", bytes: encodeUtf8(problem.slice(0, problemLengthMax)) };
 }

@@ -1,6 +1,6 @@
 // Checks the job options of records, and turns them into headers.
 
-import { ClusterError, jobIdBytesMax, jobPriorityMax, queueHeaders, uuidToText } from "@varve/model";
+import { ClusterError, encodeUtf8, jobIdBytesMax, jobPriorityMax, queueHeaders, uuidToText } from "@varve/model";
 import { describeValue, isDate } from "../../base/errors/describe-value.ts";
 import type { JobOptions } from "../../base/records/job-options.ts";
 import { checkNumbers, namingRecord, type ProducerRecord } from "../../base/records/producer-record.ts";
@@ -15,7 +15,6 @@ const implausibleTime =
 const timeMsMax = 8_640_000_000_000_000;
 /** The latest expiry time that fits into the 15 digits of a job's header, in Unix milliseconds. */
 const headerTimeMsMax = 999_999_999_999_999;
-const encoder = new TextEncoder();
 
 /**
  * A job that is ready to send: its record, with the job options as headers, and the facts needed to
@@ -146,7 +145,7 @@ function timeOf(
 function checkJobId(jobId: string): void {
   if (typeof jobId !== "string" || !jobId.isWellFormed())
     throw invalid(`jobId is ${describeValue(jobId)}; it must be a string without unpaired surrogates`);
-  const bytes = jobId.length > jobIdBytesMax ? jobId.length : encoder.encode(jobId).length;
+  const bytes = jobId.length > jobIdBytesMax ? jobId.length : encodeUtf8(jobId).length;
   if (bytes === 0 || bytes > jobIdBytesMax)
     throw invalid(`jobId is ${bytes === 0 ? "empty" : "too long"}; it must have 1 to ${jobIdBytesMax} bytes of UTF-8`);
 }

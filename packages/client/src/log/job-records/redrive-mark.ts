@@ -1,6 +1,6 @@
 // Marks the copies that a redrive writes, so that only the queue or group whose dead letter it was gets them.
 
-import type { TopicId } from "@varve/model";
+import { decodeUtf8, type TopicId } from "@varve/model";
 import { consumerGroupHeader, type LogRecord, redriveHeaders, redriveMarkOf } from "@varve/record";
 
 /** Identifies a topic, and the consumer group that reads it, if any. */
@@ -10,8 +10,6 @@ export interface GroupReader {
 }
 
 type Content = Pick<LogRecord, "key" | "value" | "headers">;
-
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export function markFor(
   { kind, groupId }: { readonly kind: "queue" | "group"; readonly groupId: string },
@@ -44,5 +42,5 @@ function ownerOf(record: Content, topicId: TopicId): string | null | undefined {
   const mark = record.headers.length > 1 ? redriveMarkOf(record, topicId) : undefined;
   if (mark?.isScoped !== true) return undefined;
   const group = record.headers.findLast(({ key }) => key === consumerGroupHeader)?.value;
-  return mark.groupId !== "" || !group ? null : decoder.decode(group);
+  return mark.groupId !== "" || !group ? null : decodeUtf8(group);
 }

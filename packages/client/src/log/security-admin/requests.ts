@@ -10,6 +10,7 @@ import {
   allQuotaUsers,
   ClusterError,
   clusterResource,
+  encodeUtf8,
   newAclProblem,
   type QuotaEntity,
   type QuotaKey,
@@ -99,7 +100,7 @@ export function checkUserName(name: string): void {
  * @throws {ClusterError} UNACCEPTABLE_CREDENTIAL
  */
 export function checkPassword(password: string): void {
-  const bytes = typeof password === "string" ? new TextEncoder().encode(password).length : 0;
+  const bytes = typeof password === "string" ? encodeUtf8(password).length : 0;
   if (bytes >= 1 && bytes <= passwordBytesMax) return;
   throw new ClusterError("UNACCEPTABLE_CREDENTIAL", `a password must be a string of 1 to ${passwordBytesMax} bytes`);
 }

@@ -1,5 +1,6 @@
 // The rows of `varve.table`: decodes records, and reports invalid and misplaced ones.
 
+import { exactTextOf } from "@varve/model";
 import { partitionCountAt } from "@varve/record";
 import { andThen, type MaybePromise } from "../../base/async/maybe-promise.ts";
 import { describeValue } from "../../base/errors/describe-value.ts";
@@ -13,8 +14,6 @@ import type { TableOptions } from "./contract.ts";
 import { LatestWrites } from "./latest-writes.ts";
 import type { RowSource, RowSourceHost } from "./row-source.ts";
 import { FailedRow, isPlain } from "./rows.ts";
-
-const strictUtf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 export class TopicSource implements RowSource {
   readonly #host: RowSourceHost;
@@ -119,8 +118,7 @@ export class TopicSource implements RowSource {
 }
 
 function textOf(field: "key" | "value", bytes: Uint8Array | null): { readonly value: string } | Rejection {
-  try {
-    if (bytes !== null) return { value: strictUtf8.decode(bytes) };
-  } catch {}
+  const value = bytes === null ? undefined : exactTextOf(bytes);
+  if (value !== undefined) return { value };
   return new Rejection([{ message: `the ${field} is ${bytes === null ? "missing" : "not UTF-8"}` }]);
 }

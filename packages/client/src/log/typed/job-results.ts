@@ -1,14 +1,11 @@
 // Applies a topic's `result` schema to what a handler returns, and to what is stored of it.
 
 import type { JobResult } from "@varve/api";
-import { toFailure } from "@varve/model";
+import { decodeUtf8, encodeUtf8, toFailure, withoutBom } from "@varve/model";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import { EncodedResult, keepsResult, noResult, resultOf } from "../job-records/job-values.ts";
 import { InvalidValueError, Rejection } from "./errors.ts";
 import { decodeValue, encodeValue, type ValueFormat } from "./values.ts";
-
-const decoder = new TextDecoder();
-const encoder = new TextEncoder();
 
 export function hasTypedResult(format: ValueFormat | undefined, job: ConsumerRecord): format is ValueFormat {
   return format !== undefined && keepsResult(job);
@@ -24,9 +21,9 @@ export async function storableResult(format: ValueFormat, returned: unknown): Pr
   try {
     const encoded = await encodeValue(format, returned ?? null);
     if (encoded instanceof Rejection) throw new InvalidValueError(format.name, encoded, undefined, format.jobPart);
-    if (encoded === null) return new EncodedResult(resultOf("json", encoder.encode("null")));
+    if (encoded === null) return new EncodedResult(resultOf("json", encodeUtf8("null")));
     if (typeof encoded !== "string") return new EncodedResult(resultOf("bytes", encoded));
-    return new EncodedResult(resultOf(format.codec === undefined ? "json" : "bytes", encoder.encode(encoded)));
+    return new EncodedResult(resultOf(format.codec === undefined ? "json" : "bytes", encodeUtf8(encoded)));
   } catch (error) {
     return new EncodedResult(
       noResult(`the handler's return value fails its result schema: ${toFailure(error).message}`),
@@ -41,7 +38,8 @@ export async function storableResult(format: ValueFormat, returned: unknown): Pr
  * @throws {InvalidValueError} if the schema or codec rejects the result.
  */
 export async function decodeStoredResult(format: ValueFormat, stored: JobResult | undefined): Promise<unknown> {
-  const isNull = stored === undefined || (stored.format === "json" && decoder.decode(stored.bytes).trim() === "null");
+  const isNull =
+    stored === undefined || (stored.format === "json" && withoutBom(decodeUtf8(stored.bytes)).trim() === "null");
   // A codec may keep or change its input, and several callers may share one response.
   const bytes = isNull ? null : new Uint8Array(stored.bytes);
   const decoded = await decodeValue(format, bytes);

@@ -1,11 +1,9 @@
 // The default encoding of typed topics: JSON, with a check for what `JSON.stringify` alters in silence.
 
-import { toFailure } from "@varve/model";
+import { decodeUtf8Strictly, toFailure, withoutBom } from "@varve/model";
 import { parseJsonExactly } from "@varve/record";
 import { stringifyExactly } from "../../base/records/exact-json.ts";
 import { Rejection } from "./errors.ts";
-
-const utf8 = new TextDecoder("utf-8", { fatal: true });
 
 /** A part of a value that `JSON.stringify` followed by `JSON.parse` would change, such as a `Date`. */
 export interface JsonChange {
@@ -55,7 +53,7 @@ export function toJson(value: unknown, hasSchema = false): JsonText | Rejection 
 export function fromJson(stored: Uint8Array | string, parse: (text: string) => unknown = parseJsonExactly): unknown {
   let text: string;
   try {
-    text = typeof stored === "string" ? stored : utf8.decode(stored);
+    text = typeof stored === "string" ? stored : withoutBom(decodeUtf8Strictly(stored));
   } catch {
     return new Rejection([{ message: "not JSON: the bytes are not UTF-8" }]);
   }

@@ -1,5 +1,6 @@
 // Reads the keys near a pipeline's position in every partition of its inputs, also in those of other instances.
 
+import { decodeUtf8 } from "@varve/model";
 import { Consumer } from "../../log/consumer/consumer.ts";
 import type { Member } from "../../log/group/member.ts";
 import { fetchOffsets } from "../../log/group-admin/queries.ts";
@@ -9,7 +10,6 @@ import { partitioners } from "./partitioners.ts";
 
 const recordsMax = 50_000;
 const labelBytesMax = 60;
-const utf8 = new TextDecoder();
 
 /**
  * Samples record keys around the group's committed offset in every input partition, for the check that
@@ -45,5 +45,5 @@ export async function sampleKeys(
 }
 
 export function labelOf(key: Uint8Array): string {
-  return JSON.stringify(utf8.decode(key.subarray(0, labelBytesMax)));
+  return JSON.stringify(decodeUtf8(key.subarray(0, labelBytesMax)));
 }

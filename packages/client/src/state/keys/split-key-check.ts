@@ -1,6 +1,7 @@
 // Checks that no key of keyed state is in two partitions. That happens if a handler takes the key from a
 // record's value, or the records have no key. Each partition then holds only a part of the key's total.
 
+import { decodeUtf8, encodeUtf8 } from "@varve/model";
 import { rebuildAdvice } from "../../base/errors/state-errors.ts";
 import { withDeadline } from "../../base/retries/deadline.ts";
 import { Consumer } from "../../log/consumer/consumer.ts";
@@ -22,8 +23,6 @@ const sampleBackoffMs = { min: 10_000, max: 600_000 };
  * value, `c` for a collection, and `t` for a timer.
  */
 const keyEntry = /^[kct]/;
-const utf8 = new TextEncoder();
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export class SplitKeyCheck {
   readonly #member: Member;
@@ -65,7 +64,7 @@ export class SplitKeyCheck {
     if (this.#foreignKey !== undefined || !this.#isEnabled || hasMisplacedKeys || containsKey(key, recordKey)) return;
     const candidates = state!.header.partitioners ?? ownPartitioner;
     const { partitionCount } = this.#processor.topics.changelog;
-    if (fittingPartitioners(candidates, utf8.encode(key), partition, partitionCount) === 0)
+    if (fittingPartitioners(candidates, encodeUtf8(key), partition, partitionCount) === 0)
       this.#foreignKey = { key, partition };
   }
 
@@ -86,14 +85,14 @@ export class SplitKeyCheck {
       for (const [id, entry] of state.changes) {
         if (entry === null || !keyEntry.test(id)) continue;
         this.#hasForeignKey ||=
-          fittingPartitioners(candidates, utf8.encode(id.slice(1)), partition, partitionCount) === 0;
+          fittingPartitioners(candidates, encodeUtf8(id.slice(1)), partition, partitionCount) === 0;
         this.#lookUp(holders, id, partition);
         if (--keysLeft === 0) break;
       }
     }
     if (this.#foreignKey === undefined || this.#hasWarned) return;
     const { key, partition } = this.#foreignKey;
-    const problem = `the state key ${labelOf(utf8.encode(key))} is used in partition ${partition}, but belongs to another partition`;
+    const problem = `the state key ${labelOf(encodeUtf8(key))} is used in partition ${partition}, but belongs to another partition`;
     const risk = "records in other partitions do not share its state, so results may be wrong";
     const advice = `${this.#advice}; if all its records are in one partition, pass checkKeys: false`;
     this.#processor.warnOnce("keys.foreign", `${problem}; ${risk}; ${advice}`);
@@ -157,7 +156,7 @@ export class SplitKeyCheck {
     if (other === undefined || other.hasMisplacedKeys) return;
     const { warnOnce } = this.#processor;
     this.#hasWarned = other.hasMisplacedKeys = other.mustCommit = true;
-    const problem = `partitions ${partition} and ${other.partition} each have their own state for the key ${labelOf(utf8.encode(id.slice(1)))}`;
+    const problem = `partitions ${partition} and ${other.partition} each have their own state for the key ${labelOf(encodeUtf8(id.slice(1)))}`;
     warnOnce(
       "keys.split",
       `${problem}, so results may be wrong; ${this.#advice}; if that is intended, pass checkKeys: false`,
@@ -172,5 +171,5 @@ function containsKey(stateKey: string, recordKey: string | Uint8Array | null): b
   const start = stateKey.length - recordKey.length;
   let at = 0;
   while (at < recordKey.length && recordKey[at]! < 0x80 && recordKey[at] === stateKey.charCodeAt(start + at)) at += 1;
-  return at === recordKey.length || stateKey.includes(decoder.decode(recordKey));
+  return at === recordKey.length || stateKey.includes(decodeUtf8(recordKey));
 }

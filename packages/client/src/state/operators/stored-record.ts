@@ -1,12 +1,11 @@
 // Keeps an input record in the state, for a join. It is decoded again when it is read.
 
+import { encodeUtf8, fromBase64 } from "@varve/model";
 import { andThen, type MaybePromise } from "../../base/async/maybe-promise.ts";
 import { rebuildAdvice, StateError } from "../../base/errors/state-errors.ts";
 import { ConsumerRecord, type FieldJson, type RecordJson } from "../../base/records/consumer-record.ts";
 import { InvalidRecordError } from "../../log/typed/errors.ts";
 import type { OperatorHost } from "../tasks/operator.ts";
-
-const utf8 = new TextEncoder();
 
 /**
  * Decodes a record that a join has kept in its state.
@@ -27,7 +26,5 @@ export function readStored(host: OperatorHost, stored: RecordJson): MaybePromise
 
 function bytesOf(field: FieldJson): Uint8Array | null {
   if (field === null) return null;
-  return typeof field === "string"
-    ? utf8.encode(field)
-    : Uint8Array.from(atob(field.b64), (unit) => unit.charCodeAt(0));
+  return typeof field === "string" ? encodeUtf8(field) : fromBase64(field.b64);
 }

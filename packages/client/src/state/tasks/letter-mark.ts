@@ -1,10 +1,10 @@
 // Marks a pipeline's dead letters, so that a redriven one counts once, and at its own time.
 
+import { decodeUtf8, encodeUtf8 } from "@varve/model";
 import { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import type { StateTopics } from "./topics.ts";
 
 const markHeader = "varve-state-letter";
-const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
 
 export interface Redriven {
   /**
@@ -25,7 +25,7 @@ export interface Redriven {
  */
 export function withLetterMark(record: ConsumerRecord, topics: StateTopics): ConsumerRecord {
   if (redrivenOf(record, topics) !== undefined) return record;
-  const value = encoder.encode(`${topics.changelog.topicId} ${record.timestamp} ${topics.id}`);
+  const value = encodeUtf8(`${topics.changelog.topicId} ${record.timestamp} ${topics.id}`);
   return changed(record, record.timestamp, [...record.headers, { key: markHeader, value }]);
 }
 
@@ -37,7 +37,7 @@ export function withLetterMark(record: ConsumerRecord, topics: StateTopics): Con
 export function redrivenOf(record: ConsumerRecord, { id, changelog }: StateTopics): Redriven | undefined {
   const at = record.headers.findLastIndex(({ key }) => key === markHeader);
   if (at < 0) return undefined;
-  const text = decoder.decode(record.headers[at]!.value ?? new Uint8Array());
+  const text = decodeUtf8(record.headers[at]!.value ?? new Uint8Array());
   const [, changelogId, timestamp, owner] = /^(\S+) (-?\d{1,16}) (.*)$/s.exec(text) ?? [];
   if (owner !== id) return undefined;
   const isOutdated = changelogId !== changelog.topicId;

@@ -1,21 +1,19 @@
 // Copies a record to a repartition topic or a topic for late records, with its origin in headers.
 
-import { ClusterError, type Offset, type TopicId } from "@varve/model";
+import { ClusterError, decodeUtf8Strictly, exactTextOf, type Offset, type TopicId } from "@varve/model";
 import { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
 
 const originHeader = "varve-origin";
 const originKeyHeader = "varve-origin-key";
-const strictUtf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /**
  * Returns the record's key as text.
  * @throws {ClusterError} INVALID_RECORD unless the record has a key, in UTF-8.
  */
 export function keyOf({ key }: ConsumerRecord): string {
-  try {
-    if (key !== null) return strictUtf8.decode(key);
-  } catch {}
+  const text = key === null ? undefined : exactTextOf(key);
+  if (text !== undefined) return text;
   const problem = key === null ? "has no key" : "has a key that is not UTF-8";
   throw new ClusterError(
     "INVALID_RECORD",
@@ -69,7 +67,7 @@ export function originalOf(copy: ConsumerRecord): Original {
   const origin = copy.headers[at - 1];
   if (origin?.key !== originHeader || origin.value === null)
     throw new ClusterError("INVALID_RECORD", `only its pipeline may write to ${copy.topic}`);
-  const [topic, partition, offset, timestamp, source, ...times] = strictUtf8.decode(origin.value).split(" ");
+  const [topic, partition, offset, timestamp, source, ...times] = decodeUtf8Strictly(origin.value).split(" ");
   const key = copy.headers[at]!.value;
   const headers = copy.headers.toSpliced(at - 1, 2);
   const raw = new ConsumerRecord(

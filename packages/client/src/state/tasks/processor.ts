@@ -1,7 +1,7 @@
 // The handler of a pipeline with state. It repartitions a record or passes it to the operator, and
 // moves stream time with it.
 
-import { ClusterError, type Offset } from "@varve/model";
+import { ClusterError, encodeUtf8, type Offset } from "@varve/model";
 import { describeValue } from "../../base/errors/describe-value.ts";
 import { rebuildAdvice } from "../../base/errors/state-errors.ts";
 import { ConsumerRecord } from "../../base/records/consumer-record.ts";
@@ -28,7 +28,6 @@ import type { StateTopics } from "./topics.ts";
  * they are early in 1970.
  */
 const seconds = { min: 1e9, max: 1e10 };
-const utf8 = new TextEncoder();
 
 export class Processor {
   readonly topics: StateTopics;
@@ -149,7 +148,7 @@ export class Processor {
    */
   recordOf({ partition, state }: Task, result: Result): ConsumerRecord {
     const isShown = this.mayRetry || this.options.onError !== undefined;
-    const [keyBytes, value] = isShown ? [utf8.encode(result.key), utf8.encode(result.json)] : [null, null];
+    const [keyBytes, value] = isShown ? [encodeUtf8(result.key), encodeUtf8(result.json)] : [null, null];
     const offset = state!.store.checkpoint!.offset as Offset;
     return new ConsumerRecord(this.topics.changelogName, partition, offset, -1, keyBytes, value, []);
   }

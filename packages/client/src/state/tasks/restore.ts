@@ -1,5 +1,6 @@
 // Brings a store up to the end of its changelog partition, and reports the progress.
 
+import { decodeUtf8 } from "@varve/model";
 import { Backoff } from "@varve/runtime";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { ConsumedBatch } from "../../log/consumer/consumed-batch.ts";
@@ -21,7 +22,6 @@ const reportAfterMs = 1_000;
  * The fetch sizes for reading a changelog. They are small, since each fetch is decoded in one go.
  */
 const fetchOptions = { partitionMaxBytes: 524_288, prefetchBytes: 1_048_576 };
-const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /**
  * Replays a changelog partition into its state store, reading committed records up to the high
@@ -88,7 +88,7 @@ export async function restore(
 function changesOf(batch: ConsumedBatch, progress: RestoreProgress): Changes {
   const changes = new Map<string, Entry | null>();
   batch.forEach(({ key, value }) => {
-    if (key !== null) changes.set(utf8.decode(key), value && utf8.decode(value));
+    if (key !== null) changes.set(decodeUtf8(key), value && decodeUtf8(value));
     progress.records += 1;
   });
   return changes;

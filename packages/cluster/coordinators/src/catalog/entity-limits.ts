@@ -2,6 +2,7 @@
 // full entity is reported even if no node has loaded the table's gateway. docs/formats has the layouts of the keys.
 
 import type { CatalogEntry, catalogEntityLimits } from "@varve/api";
+import { decodeJson } from "@varve/model";
 import { type Holder, type PerEntityLimitName, resourceHolder } from "@varve/runtime";
 
 export interface EntityLimit {
@@ -14,10 +15,9 @@ export interface EntityLimit {
   holderOf(entity: string, amount: number): Holder;
 }
 
-const decoder = new TextDecoder();
 const bytesOf = ({ value }: CatalogEntry) => value.length;
 const revisionsOf = ({ value }: CatalogEntry) =>
-  (JSON.parse(decoder.decode(value)) as { readonly revisions: readonly unknown[] }).revisions.length;
+  (decodeJson(value) as { readonly revisions: readonly unknown[] }).revisions.length;
 
 /** Builds the function that names an entity in a health finding, for a kind of entity that has no ACLs of its own. */
 const named = (kind: string) => (entity: string, amount: number) => ({

@@ -1,7 +1,7 @@
 // Declarative codecs for the keys and values of Kafka's internal topics. Keys use the classic
 // encoding; values use the flexible one, with compact lengths and tagged fields (KIP-482).
 
-import { ByteReader, ByteWriter, ClusterError, type TopicId, uuidToText } from "@varve/model";
+import { ByteReader, ByteWriter, ClusterError, decodeUtf8, encodeUtf8, type TopicId, uuidToText } from "@varve/model";
 
 export interface Schema<T> {
   write(writer: ByteWriter, value: T): void;
@@ -14,8 +14,6 @@ interface Tagged<T> extends Schema<T | undefined> {
 
 type Fields<T> = { readonly [Name in keyof T]: Schema<T[Name]> };
 
-const encoder = new TextEncoder();
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const nonAscii = /[\u0080-\uffff]/;
 /** The buffer into which all calls of `encode` write. */
 const output = new ByteWriter(8_192);
@@ -55,28 +53,28 @@ export const topicId: Schema<TopicId> = {
 /** A string with an int16 length. */
 export const keyString: Schema<string> = {
   write(writer, value) {
-    const bytes = nonAscii.test(value) ? encoder.encode(value) : undefined;
+    const bytes = nonAscii.test(value) ? encodeUtf8(value) : undefined;
     writer.int16((bytes ?? value).length);
     if (bytes !== undefined) writer.raw(bytes);
     else for (let at = 0; at < value.length; at++) writer.int8(value.charCodeAt(at));
   },
-  read: (reader) => decoder.decode(reader.view(reader.int16())),
+  read: (reader) => decodeUtf8(reader.view(reader.int16())),
 };
 
 export const string: Schema<string> = {
   write(writer, value) {
-    const bytes = encoder.encode(value);
+    const bytes = encodeUtf8(value);
     writer.unsignedVarint(bytes.length + 1);
     writer.raw(bytes);
   },
-  read: (reader) => decoder.decode(reader.view(reader.unsignedVarint() - 1)),
+  read: (reader) => decodeUtf8(reader.view(reader.unsignedVarint() - 1)),
 };
 
 export const nullableString: Schema<string | null> = {
   write: (writer, value) => (value === null ? writer.unsignedVarint(0) : string.write(writer, value)),
   read(reader) {
     const length = reader.unsignedVarint() - 1;
-    return length < 0 ? null : decoder.decode(reader.view(length));
+    return length < 0 ? null : decodeUtf8(reader.view(length));
   },
 };
 

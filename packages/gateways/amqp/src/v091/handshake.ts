@@ -3,6 +3,7 @@
 import type { ProtocolContext } from "@varve/gateway";
 import type { HeaderTable } from "@varve/gateway-exchanges";
 import { type Connection, type Credentials, passwordOrToken } from "@varve/listener";
+import { decodeUtf8, encodeUtf8 } from "@varve/model";
 import { AmqpError } from "./errors.ts";
 import { channelsMax, frameBytesMax, frameBytesMin } from "./limits.ts";
 import type { Fields } from "./methods.ts";
@@ -19,8 +20,6 @@ const capabilities = [
   "per_consumer_qos",
   "direct_reply_to",
 ];
-const encoder = new TextEncoder();
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export function greeting({ version, clusterId }: ProtocolContext, connection: Connection): Fields<"connection.start"> {
   return {
@@ -33,8 +32,8 @@ export function greeting({ version, clusterId }: ProtocolContext, connection: Co
       ["product", "Varve"],
       ["version", version],
     ],
-    mechanisms: encoder.encode(mechanismsOf(connection).join(" ")),
-    locales: encoder.encode("en_US"),
+    mechanisms: encodeUtf8(mechanismsOf(connection).join(" ")),
+    locales: encodeUtf8("en_US"),
   };
 }
 
@@ -71,7 +70,7 @@ export function loginOf({ mechanism, response }: Fields<"connection.start-ok">):
   if (mechanism === "EXTERNAL" || mechanism === "ANONYMOUS") return ["", { kind: "none" }];
   let user: unknown;
   let password: unknown;
-  if (mechanism === "PLAIN") [, user, password] = decoder.decode(response).split("\0", 3);
+  if (mechanism === "PLAIN") [, user, password] = decodeUtf8(response).split("\0", 3);
   else if (mechanism === "AMQPLAIN") {
     const table = readEntries(new Reader(response));
     user = fieldOf(table, "LOGIN");
@@ -84,7 +83,7 @@ export function loginOf({ mechanism, response }: Fields<"connection.start-ok">):
 
 /** Builds the credentials for a user's new secret from `connection.update-secret`. */
 export function credentialsOf(user: string, secret: Uint8Array): Credentials {
-  return passwordOrToken(user, decoder.decode(secret));
+  return passwordOrToken(user, decodeUtf8(secret));
 }
 
 /**

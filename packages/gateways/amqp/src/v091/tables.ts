@@ -1,11 +1,11 @@
 // Field tables, with the type letters of RabbitMQ, which all clients use instead of the specification's.
 
 import type { HeaderTable, HeaderValue } from "@varve/gateway-exchanges";
+import { encodeUtf8 } from "@varve/model";
 import { AmqpError } from "./errors.ts";
 import { fieldOverheadBytes, tableDepthMax } from "./limits.ts";
 import { type Reader, Writer } from "./wire.ts";
 
-const encoder = new TextEncoder();
 const scratch = new Writer();
 const floatBytes = new Uint8Array(8);
 const floatView = new DataView(floatBytes.buffer);
@@ -77,7 +77,7 @@ function readTextOrBytes(reader: Reader): string | Uint8Array {
   if (!text.includes("\ufffd")) return text;
   reader.position -= length;
   const bytes = reader.view(length);
-  const encoded = encoder.encode(text);
+  const encoded = encodeUtf8(text);
   return encoded.length === length && encoded.every((byte, at) => byte === bytes[at]) ? text : new Uint8Array(bytes);
 }
 

@@ -1,6 +1,6 @@
 // Reads and writes the integers, strings and frames of AMQP 0-9-1.
 
-import { ByteReader, subjectAt, writeInt32 } from "@varve/model";
+import { ByteReader, decodeUtf8, subjectAt, writeInt32 } from "@varve/model";
 import { AmqpError } from "./errors.ts";
 
 export const frameTypes = { method: 1, header: 2, body: 3, heartbeat: 8 } as const;
@@ -14,7 +14,6 @@ const shortStringBytesMax = 255;
 const loopLengthMax = 40;
 const slabBytes = 16_384;
 const encoder = new TextEncoder();
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export function uint16At(bytes: Uint8Array, at: number): number {
   return (bytes[at]! << 8) | bytes[at + 1]!;
@@ -86,7 +85,7 @@ export class Reader extends ByteReader {
     let ascii = 0;
     if (length <= loopLengthMax) while (ascii < length && bytes[start + ascii]! < 0x80) ascii += 1;
     if (ascii === length) return subjectAt(bytes, start, length);
-    return decoder.decode(bytes.subarray(start, start + length));
+    return decodeUtf8(bytes.subarray(start, start + length));
   }
 }
 

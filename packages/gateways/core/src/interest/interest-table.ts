@@ -1,7 +1,7 @@
 // Counts the subscriptions of every node (their interest), for a protocol that counts or chooses receivers. It is
 // soft state: each node pushes its own part to the others. Design: docs/decisions/0041-subject-bus.md.
 
-import { type NodeId, type ProtocolName, protocols, type Subject, uuidToText } from "@varve/model";
+import { decodeJson, type NodeId, type ProtocolName, protocols, type Subject, uuidToText } from "@varve/model";
 import { forEachInSlices, type MemoryGate, type StateMemory, type Timer } from "@varve/runtime";
 import { subscriptionBytes } from "../fairness/subscription-account.ts";
 import type { NodeLinks } from "../node-links.ts";
@@ -97,7 +97,7 @@ export class InterestTable {
         this.#peerBytes > 0 ? [{ name: `the ${protocol} subscriptions of other nodes`, amount: this.#peerBytes }] : [],
     });
     this.#serving = links.serve(this.#service, (from, request) =>
-      Uint8Array.of(Number(this.#apply(from, JSON.parse(new TextDecoder().decode(request)))), this.#pressure()),
+      Uint8Array.of(Number(this.#apply(from, decodeJson(request))), this.#pressure()),
     );
     this.#tick();
   }

@@ -1,7 +1,7 @@
 // Looks up, creates, changes and deletes one registry's named queues or topics (its entries) for callers.
 
 import type { CatalogApi, CatalogQuery, CatalogTable } from "@varve/api";
-import { ClusterError, hasCode, parseQueueConfig } from "@varve/model";
+import { ClusterError, hasCode, parseQueueConfig, toHex } from "@varve/model";
 import type { BusCaller } from "../bus/contract.ts";
 import type { QueueTopics } from "../queues/storage/queue-topics.ts";
 import { claimTopic, requireClaim, topicClaimKey } from "../topic-names.ts";
@@ -225,7 +225,7 @@ export class Entries<Attributes> {
     if (place === undefined || (group !== undefined && groupId === undefined))
       throw new ClusterError("POLICY_VIOLATION", "another queue or topic has the Varve name that this one would get");
     const entry: StoredEntry<Attributes> = {
-      id: Array.from(entropy.bytes(idBytes), (byte) => byte.toString(16).padStart(2, "0")).join(""),
+      id: toHex(entropy.bytes(idBytes)),
       state: "creating",
       createdAtMs: clock.wallMs(),
       updatedAtMs: clock.wallMs(),

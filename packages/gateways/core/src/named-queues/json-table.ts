@@ -1,6 +1,7 @@
 // A catalog table of JSON values, with a copy on this node that follows its watch.
 
 import type { CatalogApi, CatalogChange, CatalogEntry, CatalogQuery, CatalogTable } from "@varve/api";
+import { decodeJson } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 import { type TableCopy, TableFollower } from "../catalog/table-follower.ts";
 import type { JsonTable, Listing, Row } from "./contract.ts";
@@ -18,7 +19,6 @@ type Listener<Value> = (key: string, row: Row<Value> | undefined) => void;
 
 const watchRetryMs = 1_000;
 const encoder = new TextEncoder();
-const decoder = new TextDecoder();
 
 /**
  * A table of JSON values in the cluster's key-value store (the catalog), with a cache on this node.
@@ -128,5 +128,5 @@ export class CatalogJsonTable<Value> implements JsonTable<Value> {
 }
 
 function rowOf<Value>({ key, value, version }: CatalogEntry): Row<Value> {
-  return { key, value: JSON.parse(decoder.decode(value)) as Value, version };
+  return { key, value: decodeJson<Value>(value), version };
 }

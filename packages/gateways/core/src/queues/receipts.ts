@@ -2,7 +2,7 @@
 // the node checks the caller's permissions, and the partition's leader the lock.
 
 import type { JobLocation } from "@varve/client";
-import { ClusterError, toOffset, toTopicId } from "@varve/model";
+import { ClusterError, latin1OfBase64, standardBase64Of, toBase64, toOffset, toTopicId } from "@varve/model";
 
 const int32Max = 2_147_483_647;
 const layout = /^([\w.-]{1,249}) ([\w-]{22}) (\d{1,9}) (\d{1,15}) ([\w-]{22}) (\d{1,5})(?: (\d{1,10}))?$/;
@@ -10,7 +10,7 @@ const layout = /^([\w.-]{1,249}) ([\w-]{22}) (\d{1,9}) (\d{1,15}) ([\w-]{22}) (\
 export function encodeReceipt(location: JobLocation): string {
   const { topic, topicId, partition, offset, memberId, deliveryCount, leaderEpoch = -1 } = location;
   const epoch = leaderEpoch >= 0 ? [leaderEpoch] : [];
-  const base64 = btoa([topic, topicId, partition, offset, memberId, deliveryCount, ...epoch].join(" "));
+  const base64 = toBase64([topic, topicId, partition, offset, memberId, deliveryCount, ...epoch].join(" "));
   return base64.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
 }
 
@@ -22,7 +22,7 @@ export function encodeReceipt(location: JobLocation): string {
 export function decodeReceipt(receipt: string, index: number): JobLocation {
   try {
     const [, topic, topicId, partition, offset, memberId, deliveryCount, leaderEpoch] = layout.exec(
-      atob(receipt.replaceAll("-", "+").replaceAll("_", "/")),
+      latin1OfBase64(standardBase64Of(receipt)),
     )!;
     return {
       topic: topic!,

@@ -1,6 +1,7 @@
 // The entries of `temporaryQueuesTable`. This is a stored format: docs/formats/named-queues.md.
 
 import type { CatalogEntry } from "@varve/api";
+import { decodeJson, decodeUtf8 } from "@varve/model";
 
 /**
  * Builds the keys under which temporary queues are registered in the cluster's key-value store. NUL
@@ -34,7 +35,6 @@ export interface QueueEntry {
 }
 
 const encoder = new TextEncoder();
-const decoder = new TextDecoder();
 export const noValue: Uint8Array = new Uint8Array(0);
 
 export function encodeQueue(queue: QueueEntry): Uint8Array {
@@ -42,7 +42,7 @@ export function encodeQueue(queue: QueueEntry): Uint8Array {
 }
 
 export function decodeQueue({ value }: CatalogEntry): QueueEntry {
-  return JSON.parse(decoder.decode(value)) as QueueEntry;
+  return decodeJson<QueueEntry>(value);
 }
 
 export function encodeKeepMs(keepMs: number): Uint8Array {
@@ -50,7 +50,7 @@ export function encodeKeepMs(keepMs: number): Uint8Array {
 }
 
 export function decodeKeepMs({ value }: CatalogEntry): number {
-  return Number(decoder.decode(value));
+  return Number(decodeUtf8(value));
 }
 
 export function expiryOf(sinceMs: number, keepMs: number): number | undefined {

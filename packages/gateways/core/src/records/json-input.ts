@@ -1,7 +1,7 @@
 // Parses the records of a produce request: one JSON text, several in a row, or one array of them.
 // Envelopes follow the rules of `varve produce -i json`, in their strict form.
 
-import { ClusterError } from "@varve/model";
+import { ClusterError, decodeUtf8 } from "@varve/model";
 import {
   compact,
   type EnvelopeField,
@@ -32,7 +32,6 @@ const plainHint = "with input=json-value, any JSON is stored whole";
 const droppedFieldWarning = `topic and offset are not stored, and the record does not look like an export; ${plainHint}`;
 /** How many bytes are parsed between two checks of the clock. */
 const sliceBytes = 65_536;
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /**
  * Parses a JSON request body into records to produce.
@@ -114,7 +113,7 @@ class RecordReader implements EnvelopeMembers {
 
   source(field: EnvelopeField): string {
     const index = envelopeFields.indexOf(field);
-    const source = decoder.decode(this.#bytes.subarray(this.#starts[index], this.#ends[index]));
+    const source = decodeUtf8(this.#bytes.subarray(this.#starts[index], this.#ends[index]));
     return this.#spansLines ? compact(source) : source;
   }
 
@@ -134,7 +133,7 @@ class RecordReader implements EnvelopeMembers {
     const next = this.#bytes[scanner.at] ?? 32;
     if (value.at(-1) !== ascii.closeBrace && next > 32 && next !== ascii.comma && next !== ascii.closeBracket)
       throw scanner.unexpected("a line end after the value");
-    return { value: hasLines ? compact(decoder.decode(value)) : value, timestamp: this.#nowMs };
+    return { value: hasLines ? compact(decodeUtf8(value)) : value, timestamp: this.#nowMs };
   }
 
   #readEnvelope(): GatewayRecord {
@@ -178,7 +177,7 @@ class RecordReader implements EnvelopeMembers {
   #name(start: number, end: number): string {
     for (const name of envelopeFields)
       if (name.length === end - start - 2 && spells(this.#bytes, start + 1, name)) return name;
-    return unquote(decoder.decode(this.#bytes.subarray(start, end)));
+    return unquote(decodeUtf8(this.#bytes.subarray(start, end)));
   }
 
   /**

@@ -1,7 +1,7 @@
 // Validates JSON in UTF-8 bytes without building values, so that a record's value can be stored as
 // the bytes in which it arrived. Source: RFC 8259.
 
-import { ClusterError } from "@varve/model";
+import { ClusterError, decodeUtf8 } from "@varve/model";
 import { jsonDepthMax } from "../limits.ts";
 
 // biome-ignore format: keeps the list compact
@@ -92,10 +92,7 @@ export class JsonScanner {
 
   unexpected(expected: string, at: number = this.at): ClusterError {
     const bytes = this.#bytes;
-    const found =
-      at < bytes.length
-        ? JSON.stringify(new TextDecoder().decode(bytes.subarray(at, at + 20)))
-        : "the end of the input";
+    const found = at < bytes.length ? JSON.stringify(decodeUtf8(bytes.subarray(at, at + 20))) : "the end of the input";
     const column = at === 0 ? 1 : at - bytes.lastIndexOf(lineFeed, at - 1);
     const place = `line ${this.lineFeeds + 1}, column ${column}`;
     return new ClusterError("INVALID_REQUEST", `invalid JSON at ${place}: expected ${expected}, found ${found}`);

@@ -1,5 +1,6 @@
 // The addresses of AMQP 1.0 and STOMP, in the forms of RabbitMQ, ActiveMQ and Artemis.
 
+import { encodeUtf8 } from "@varve/model";
 import { ExchangeError } from "../errors.ts";
 import { nameBytesMax } from "../limits.ts";
 
@@ -10,8 +11,6 @@ export type Address =
 /** The exchange behind topic addresses, where a topic's name is a routing key. */
 export const topicExchange = "amq.topic";
 
-const encoder = new TextEncoder();
-
 /**
  * Parses an AMQP 1.0 or STOMP address.
  * @param options.isTopic whether a bare name means a topic, and not a queue.
@@ -21,7 +20,7 @@ export function parseAddress(text: string, { isTopic = false }: { readonly isTop
   const address = split(text, isTopic);
   const parts = address.kind === "queue" ? [address.name] : [address.exchange, address.routingKey];
   if (parts[0] === "") throw invalid(text, `names no ${address.kind}`);
-  if (parts.some((part) => part.length > nameBytesMax || encoder.encode(part).length > nameBytesMax))
+  if (parts.some((part) => part.length > nameBytesMax || encodeUtf8(part).length > nameBytesMax))
     throw invalid(text, `has a name of more than ${nameBytesMax} bytes`);
   return address;
 }

@@ -1,13 +1,12 @@
 // A typed header value as a record's text, with a letter for its type. Format: docs/formats/amqp-messages.md.
 
-import { bytesOfSubject, subjectOfBytes } from "@varve/model";
+import { decodeUtf8Strictly, fromBase64, toBase64 } from "@varve/model";
 import type { HeaderValue } from "./message.ts";
 
 export type Field = string | Uint8Array | null;
 
 /** The deepest nesting of lists and tables in a stored header. It exceeds what the protocols accept. */
 const depthMax = 64;
-const strictDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 export function typeOf(value: HeaderValue): string {
   if (typeof value === "string" || value === null) return "s";
@@ -34,7 +33,7 @@ export function fieldOf(value: HeaderValue): Field {
 export function headerValueOf(bytes: Uint8Array | null, type: string | undefined): HeaderValue {
   if (bytes === null || type === "y") return bytes;
   try {
-    const text = strictDecoder.decode(bytes);
+    const text = decodeUtf8Strictly(bytes);
     return (type === "l" || type === "m" ? nestedOf(text) : scalarOf(text, type)) ?? text;
   } catch {
     return bytes;
@@ -55,7 +54,7 @@ function scalarOf(text: string, type: string | undefined): HeaderValue | undefin
  */
 function jsonOf(value: HeaderValue): unknown {
   if (typeof value === "string" || typeof value === "boolean" || value === null) return value;
-  if (value instanceof Uint8Array) return { y: btoa(subjectOfBytes(value)) };
+  if (value instanceof Uint8Array) return { y: toBase64(value) };
   if (typeof value !== "object" || value.kind === "timestamp") return { [typeOf(value)]: fieldOf(value) };
   if (value.kind === "list") return value.items.map(jsonOf);
   return { m: value.entries.map(([name, item]) => [name, jsonOf(item)]) };
@@ -78,7 +77,7 @@ function fromJson(json: unknown, depth: number): HeaderValue {
   if (typeof json === "string" || typeof json === "boolean" || json === null) return json;
   if (Array.isArray(json)) return { kind: "list", items: json.map((item) => fromJson(item, depth + 1)) };
   const [type, content] = Object.entries(json as object)[0]!;
-  if (type === "y") return bytesOfSubject(atob(content));
+  if (type === "y") return fromBase64(content);
   if (type !== "m") return scalarOf(String(content), type) ?? String(content);
   const pairs = content as [unknown, unknown][];
   return { kind: "table", entries: pairs.map(([name, item]) => [String(name), fromJson(item, depth + 1)]) };

@@ -1,7 +1,7 @@
 // A message as a record, and any record as a message. Format: docs/formats/amqp-messages.md.
 
 import type { ConsumerRecord } from "@varve/client";
-import { amqpHeaders, messageHeaders, protocolHeaderPrefix, queueHeaders } from "@varve/model";
+import { amqpHeaders, decodeUtf8, messageHeaders, protocolHeaderPrefix, queueHeaders } from "@varve/model";
 import { type Field, fieldOf, headerValueOf, typeOf } from "./header-values.ts";
 import { type Death, type HeaderValue, type Message, type MessageProperties, withBody } from "./message.ts";
 
@@ -46,7 +46,6 @@ const numberProperties = [
 type Draft<Type> = { -readonly [Key in keyof Type]: Type[Key] };
 type MessageDraft = Omit<Draft<Message>, "properties"> & { properties: Draft<MessageProperties> };
 
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const empty = new Uint8Array(0);
 const reasons: readonly unknown[] = ["rejected", "expired", "maxlen", "delivery_limit"] satisfies Death["reason"][];
 
@@ -174,7 +173,7 @@ function propertyReader<Key extends keyof MessageProperties>(
 }
 
 function textOf(value: Uint8Array): string {
-  return decoder.decode(value);
+  return decodeUtf8(value);
 }
 
 /** Formats a number for a header, clamped to the range that `numberOf` and a queue's leader can parse. */

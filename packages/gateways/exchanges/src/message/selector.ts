@@ -5,6 +5,7 @@ import {
   ClusterError,
   compileJobFilter,
   compileSelector,
+  decodeUtf8,
   type HeaderLookup,
   selectorLengthMax,
 } from "@varve/model";
@@ -12,7 +13,6 @@ import { ExchangeError } from "../errors.ts";
 import type { Message } from "./message.ts";
 import { recordOf } from "./record.ts";
 
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 /** Caches each message's header lookup, since the selectors of many bindings test the same message. */
 const lookups = new WeakMap<Message, HeaderLookup>();
 
@@ -76,7 +76,7 @@ function addLookup(message: Message): HeaderLookup {
   const lookup: HeaderLookup = (name) => {
     const field = fields.get(name) ?? null;
     if (!(field instanceof Uint8Array)) return field;
-    const text = decoder.decode(field);
+    const text = decodeUtf8(field);
     fields.set(name, text);
     return text;
   };

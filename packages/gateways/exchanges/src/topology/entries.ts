@@ -2,7 +2,7 @@
 
 import type { CatalogEntry, CatalogOwner } from "@varve/api";
 import { topicClaimKey } from "@varve/gateway";
-import type { NodeId } from "@varve/model";
+import { decodeUtf8, encodeJson, type NodeId } from "@varve/model";
 import type { BindingSpec, ExchangeSpec, QueueSpec } from "../contract.ts";
 import { type ExchangeRules, exchangeRulesOf, implicitRules, queueRulesOf, type RoutingType } from "./arguments.ts";
 import type { Queue, QueueRules, QueueStorage } from "./contract.ts";
@@ -203,8 +203,6 @@ export type Value =
 
 export const exclusiveStorage: QueueStorage = { kind: "exclusive" };
 
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();
 const kinds = [
   "exchange",
   "queue",
@@ -223,7 +221,7 @@ const kinds = [
 
 export function encodeValue(value: Value): Uint8Array {
   const stored = "arguments" in value ? { ...value, arguments: storeTable(value.arguments) } : value;
-  return encoder.encode(JSON.stringify(stored));
+  return encodeJson(stored);
 }
 
 /**
@@ -233,7 +231,7 @@ export function encodeValue(value: Value): Uint8Array {
 export function decodeEntry({ key, value, version, owner }: CatalogEntry): Entry | undefined {
   const kind = kinds.find((known) => key.startsWith(`${known}\0`));
   if (kind === undefined) return undefined;
-  const stored = JSON.parse(decoder.decode(value));
+  const stored = JSON.parse(decodeUtf8(value));
   const bytes = key.length + value.length;
   if (stored.arguments !== undefined) stored.arguments = loadTable(stored.arguments);
   if (kind === "binding") return bindingEntryOf(key, version, bytes, stored);

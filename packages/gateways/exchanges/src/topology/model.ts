@@ -3,7 +3,7 @@
 import { type CatalogOwner, exchangesTable } from "@varve/api";
 import type { ConsumerRecord } from "@varve/client";
 import type { BusCaller, Gateway, ProtocolContext, QueueTopics } from "@varve/gateway";
-import { getOrInsert } from "@varve/model";
+import { getOrInsert, toHex } from "@varve/model";
 import { ExchangeError } from "../errors.ts";
 import { nameBytesMax } from "../limits.ts";
 import type { Message } from "../message/message.ts";
@@ -104,8 +104,7 @@ export class Model implements Topology {
 
   /** Generates a random id of 24 hexadecimal digits. */
   newId(): string {
-    const bytes = this.context.gateway.ports.entropy.bytes(12);
-    return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
+    return toHex(this.context.gateway.ports.entropy.bytes(12));
   }
 
   get changes(): number {

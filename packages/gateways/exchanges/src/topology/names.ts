@@ -1,7 +1,7 @@
 // The names of virtual hosts, exchanges and queues, and the topic names that stand for them.
 
 import { type ClientName, homeTopicOf } from "@varve/gateway";
-import { digestOf } from "@varve/model";
+import { digestOf, encodeUtf8 } from "@varve/model";
 import { ExchangeError } from "../errors.ts";
 import { nameBytesMax } from "../limits.ts";
 
@@ -18,8 +18,6 @@ export const replyPrefix: string = `${replyName}.`;
  */
 const plainHost = /^(?!amqp?$)[a-zA-Z0-9][\w-]{0,99}$/;
 
-const encoder = new TextEncoder();
-
 /** Names a queue or exchange in the words of RabbitMQ's errors, since some clients parse them. */
 export function describe(kind: "queue" | "exchange", virtualHost: string, name: string): string {
   return `${kind} '${name.slice(0, nameBytesMax)}' in vhost '${virtualHost}'`;
@@ -30,7 +28,7 @@ export function notFound(kind: "queue" | "exchange", virtualHost: string, name: 
 }
 
 export function isTooLong(name: string): boolean {
-  return name.length > nameBytesMax / 3 && (name.length > nameBytesMax || encoder.encode(name).length > nameBytesMax);
+  return name.length > nameBytesMax / 3 && (name.length > nameBytesMax || encodeUtf8(name).length > nameBytesMax);
 }
 
 /**

@@ -3,7 +3,7 @@
 
 import type { ConsumerRecord } from "@varve/client";
 import type { ProtocolContext } from "@varve/gateway";
-import { amqpHeaders } from "@varve/model";
+import { amqpHeaders, encodeUtf8 } from "@varve/model";
 import type { Hashing } from "@varve/runtime";
 import type { Field } from "../message/header-values.ts";
 import type { Message } from "../message/message.ts";
@@ -22,8 +22,6 @@ export interface ProofHost {
   newId(): string;
 }
 
-const utf8 = new TextEncoder();
-
 export class UserProofs {
   readonly #model: ProofHost;
   /**
@@ -38,7 +36,7 @@ export class UserProofs {
     this.#model = model;
     this.#hashing = config["access.control"] === "off" ? undefined : gateway.ports.hashing;
     model.mirror.listeners.add((_, after) => {
-      if (after?.kind === "secret") this.#secret = utf8.encode(after.secret);
+      if (after?.kind === "secret") this.#secret = encodeUtf8(after.secret);
     });
   }
 
@@ -77,7 +75,7 @@ export class UserProofs {
   #proofOf(body: Uint8Array, headers: readonly (readonly [string, Field])[]): Uint8Array | undefined {
     if (this.#hashing === undefined || this.#secret === undefined) return undefined;
     const fields = [this.#hashing.hash("sha256", body), ...headers.filter(([name]) => isMessageHeader(name)).flat()];
-    const parts = fields.map((field) => (typeof field === "string" ? utf8.encode(field) : field));
+    const parts = fields.map((field) => (typeof field === "string" ? encodeUtf8(field) : field));
     const signed = new Uint8Array(parts.reduce((sum, part) => sum + 4 + (part?.length ?? 0), 0));
     const view = new DataView(signed.buffer);
     let at = 0;

@@ -1,10 +1,9 @@
 // The properties of MQTT 5 (section 2.2.2): one table for reading and writing.
 
-import { ByteWriter, bytesOfSubject } from "@varve/model";
+import { ByteWriter, bytesOfSubject, encodeUtf8 } from "@varve/model";
 import { malformed, PacketError, protocolError, reasonCodes } from "../errors.ts";
 import type { Properties, UserProperty } from "./packets.ts";
 import type { PacketReader } from "./reader.ts";
-import { bytesOfText } from "./strings.ts";
 import { isTopicName } from "./topics.ts";
 
 /** Where a client may put properties. */
@@ -96,7 +95,7 @@ export function encodePropertyList(properties: Properties): Uint8Array {
     if (value === undefined) continue;
     const [id, type] = rows[name];
     writer.int8(id);
-    if (typeof value === "string") writeBinary(writer, type === "topic" ? bytesOfSubject(value) : bytesOfText(value));
+    if (typeof value === "string") writeBinary(writer, type === "topic" ? bytesOfSubject(value) : encodeUtf8(value));
     else if (typeof value !== "number") writeBinary(writer, value);
     else if (type === "flag") writer.int8(value);
     else if (type === "uint16") writer.int16(value);
@@ -105,8 +104,8 @@ export function encodePropertyList(properties: Properties): Uint8Array {
   }
   for (const [name, value] of properties.userProperties ?? []) {
     writer.int8(userPropertyId);
-    writeBinary(writer, bytesOfText(name));
-    writeBinary(writer, bytesOfText(value));
+    writeBinary(writer, encodeUtf8(name));
+    writeBinary(writer, encodeUtf8(value));
   }
   return writer.toBytes();
 }

@@ -1,12 +1,9 @@
 // MQTT's strings (MQTT 5, section 1.5.4): well-formed UTF-8 of at most 65,535 bytes.
 
-import { bytesOfSubject, type Subject } from "@varve/model";
+import { bytesOfSubject, exactTextOf, type Subject } from "@varve/model";
 
 export const fieldBytesMax = 65_535;
 
-// A byte order mark is an ordinary character (MQTT-1.5.4-3).
-const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-const encoder = new TextEncoder();
 const printableAscii = /^[ -~]*$/;
 /**
  * The characters for which an MQTT receiver may close the connection, so that one message could disconnect every
@@ -17,16 +14,9 @@ export const disallowedCharacters: RegExp = /[\p{Cc}\p{NChar}]/gu;
 /** Decodes bytes as text, or returns undefined if MQTT cannot carry them as a string. */
 export function textOfBytes(bytes: Uint8Array): string | undefined {
   if (bytes.length > fieldBytesMax) return undefined;
-  try {
-    const text = decoder.decode(bytes);
-    return text.search(disallowedCharacters) < 0 ? text : undefined;
-  } catch {
-    return undefined;
-  }
-}
-
-export function bytesOfText(text: string): Uint8Array {
-  return encoder.encode(text);
+  // A byte order mark is an ordinary character (MQTT-1.5.4-3).
+  const text = exactTextOf(bytes);
+  return text !== undefined && text.search(disallowedCharacters) < 0 ? text : undefined;
 }
 
 export function isMqttString(subject: Subject): boolean {

@@ -2,10 +2,10 @@
 
 import type { RecordField } from "@varve/client";
 import type { BusMessage, OutgoingMessage } from "@varve/gateway";
-import { messageHeaders, protocolHeaderPrefix } from "@varve/model";
+import { encodeUtf8, messageHeaders, protocolHeaderPrefix } from "@varve/model";
 import { isTopicName, type MessageProperties, type Qos, type UserProperty } from "../codec/index.ts";
 import { noProperties } from "../codec/properties.ts";
-import { bytesOfText, fieldBytesMax, textOfBytes } from "../codec/strings.ts";
+import { fieldBytesMax, textOfBytes } from "../codec/strings.ts";
 import type { Message } from "./message.ts";
 
 type Header = readonly [name: string, value: RecordField];
@@ -23,7 +23,7 @@ const formatHeader = `${mqttHeaderPrefix}format`;
  */
 const escapePrefix = `${mqttHeaderPrefix}user.`;
 
-const digits = ["0", "1", "2"].map(bytesOfText);
+const digits = ["0", "1", "2"].map(encodeUtf8);
 const qosHeaders = digits.map((digit): Header => [qosHeader, digit]);
 const noBytes = new Uint8Array(0);
 
@@ -96,7 +96,7 @@ function timeOf(value: Uint8Array): number | undefined {
 function userPropertyOf(key: string, value: Uint8Array): UserProperty | undefined {
   const isEscaped = key.startsWith(escapePrefix);
   if (!isEscaped && key.startsWith(protocolHeaderPrefix)) return undefined;
-  const name = textOfBytes(bytesOfText(isEscaped ? key.slice(escapePrefix.length) : key));
+  const name = textOfBytes(encodeUtf8(isEscaped ? key.slice(escapePrefix.length) : key));
   const text = textOfBytes(value);
   return name === undefined || text === undefined ? undefined : [name, text];
 }

@@ -1,11 +1,10 @@
 // The catalog table of retained messages. This is a stored format: docs/formats/mqtt-sessions.md.
 
 import type { CatalogChange, CatalogEntry, CatalogOwner, CatalogTable } from "@varve/api";
-import { ByteWriter, ClusterError, type TopicId } from "@varve/model";
+import { ByteWriter, ClusterError, decodeUtf8, encodeUtf8, type TopicId } from "@varve/model";
 import type { Qos } from "../codec/index.ts";
 import { encodePropertyList, readProperties, writeBinary } from "../codec/properties.ts";
 import { PacketReader } from "../codec/reader.ts";
-import { bytesOfText } from "../codec/strings.ts";
 import type { Message } from "../mapping/index.ts";
 
 /**
@@ -39,7 +38,6 @@ export interface HomeTopic {
 export type RetainedChange = Extract<CatalogChange, { kind: "put" | "delete" }>;
 
 const formatVersion = 1;
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /**
  * The key after which the keys of all retained messages sort in their table, since no MQTT topic has a NUL. The
@@ -79,7 +77,7 @@ export function changeOf(message: Message, user: string, home: HomeTopic): Retai
   const list = encodePropertyList(properties);
   const writer = new ByteWriter();
   writer.int8(formatVersion);
-  for (const text of [user, home.name, home.topicId, publisher]) writeBinary(writer, bytesOfText(text));
+  for (const text of [user, home.name, home.topicId, publisher]) writeBinary(writer, encodeUtf8(text));
   writer.int8(qos);
   writer.unsignedVarint(list.length);
   writer.raw(list);
@@ -95,7 +93,7 @@ function tooLarge(what: string, bytes: number, bytesMax: number): ClusterError {
 /** Reads the user who published a stored retained message. Every version of the format starts with that field. */
 export function userOf(value: Uint8Array): string {
   // A name from a token or a certificate need not be an MQTT string.
-  return decoder.decode(new PacketReader(value, 1).binary());
+  return decodeUtf8(new PacketReader(value, 1).binary());
 }
 
 /** Reads which Varve topic has a retained message's record. Undefined if another release's format is in the entry. */

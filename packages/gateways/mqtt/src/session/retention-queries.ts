@@ -3,7 +3,7 @@
 
 import { type CatalogEntry, type UnreadQuery, unreadOffsetService } from "@varve/api";
 import type { Gateway } from "@varve/gateway";
-import { ClusterError } from "@varve/model";
+import { ClusterError, decodeJson, encodeUtf8 } from "@varve/model";
 import type { OfflineQueues } from "../store/offline-queues.ts";
 import { visitSessions } from "../store/reader-rounds.ts";
 import type { SessionStore } from "../store/session-store.ts";
@@ -23,7 +23,7 @@ export interface QueriedSessions {
 export function serveRetentionQueries(sessions: QueriedSessions, signal: AbortSignal): void {
   const service = sessions.gateway.links.serve(unreadOffsetService, async (_from, request, within) => {
     const offset = await firstUnread(sessions, parseQuery(request), within);
-    return new TextEncoder().encode(String(offset));
+    return encodeUtf8(String(offset));
   });
   signal.addEventListener("abort", () => service[Symbol.dispose]());
 }
@@ -64,7 +64,7 @@ async function firstUnread(
 
 function parseQuery(request: Uint8Array): UnreadQuery {
   try {
-    const { topic, partition, wanted } = JSON.parse(new TextDecoder().decode(request));
+    const { topic, partition, wanted } = decodeJson<UnreadQuery>(request);
     const areOffsets = [partition, wanted].every((value) => Number.isSafeInteger(value) && value >= 0);
     if (typeof topic === "string" && areOffsets) return { topic, partition, wanted };
   } catch {

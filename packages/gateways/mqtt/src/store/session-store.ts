@@ -3,7 +3,7 @@
 
 import type { Catalog, CatalogChange, CatalogEntry, CatalogOwner, CatalogWriteResult } from "@varve/api";
 import type { Gateway, ProtocolContext } from "@varve/gateway";
-import { ClusterError, failureOf, type NodeId } from "@varve/model";
+import { ClusterError, decodeUtf8, encodeUtf8, failureOf, type NodeId } from "@varve/model";
 import { anySignal, type MemoryGate, sleep, untilAborted, withTimeout } from "@varve/runtime";
 import { type ClaimHolder, type ClaimHost, isSameOwner, SessionClaim } from "./claim.ts";
 import { SessionMirror } from "./session-mirror.ts";
@@ -17,8 +17,6 @@ import { decodeSession, type StoredSession, sessionTable } from "./stored-sessio
 const handOverService = "mqtt.hand-over";
 const retryMs = 250;
 const noBytes = new Uint8Array(0);
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();
 
 type Replace = (previous: StoredSession | undefined) => StoredSession;
 
@@ -51,7 +49,7 @@ export class SessionStore implements ClaimHost {
     this.#changed = changed;
     this.#writer = new SessionWriter(catalog, this.mirror, gateway.ports.clock, signal);
     const service = gateway.links.serve(handOverService, async (_from, request) => {
-      const claim = this.#claims.get(decoder.decode(request));
+      const claim = this.#claims.get(decodeUtf8(request));
       // Two connections that wait for each other's nodes must not end both.
       if (claim?.wake === undefined) await claim?.evict();
       return noBytes;
@@ -212,7 +210,7 @@ export class SessionStore implements ClaimHost {
     try {
       let hasResponded = false;
       if (links.liveNodes().includes(nodeId)) {
-        const asking = links.call(nodeId, handOverService, encoder.encode(claim.key), woken.signal);
+        const asking = links.call(nodeId, handOverService, encodeUtf8(claim.key), woken.signal);
         hasResponded = (await asking.then(() => undefined, failureOf)) === undefined;
       }
       // The owner's last write is about to show, and a guess without it would fail a whole batch.

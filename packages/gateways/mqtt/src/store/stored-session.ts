@@ -2,7 +2,7 @@
 
 import { type CatalogEntry, type CatalogTable, catalogKeySeparator } from "@varve/api";
 import type { BusCursor, RecordPosition, WriteTicket } from "@varve/gateway";
-import { ClusterError, hashText, type Subject } from "@varve/model";
+import { ClusterError, decodeJson, encodeJson, hashText, type Subject } from "@varve/model";
 import type { Principal } from "@varve/security";
 import type { Qos } from "../codec/index.ts";
 
@@ -122,8 +122,6 @@ export const emptyState: SessionState = {
 const bucketCount = 4;
 const formatVersion = 0;
 const headBytes = 5;
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();
 
 /** Returns the key under which a session is stored. It includes the user, since each has client ids of its own. */
 export function sessionKey(user: string, clientId: string): string {
@@ -201,7 +199,7 @@ export function encodeSession({ subscriptions, formers = [], will, ...rest }: St
     willDelayMs: will?.delayMs,
     willTicket: will?.ticket,
   };
-  const text = encoder.encode(JSON.stringify(json));
+  const text = encodeJson(json);
   const bytes = new Uint8Array(headBytes + text.length + (will?.publication.length ?? 0));
   bytes[0] = formatVersion;
   for (let at = 1; at < headBytes; at += 1) bytes[at] = text.length >>> (8 * (headBytes - 1 - at));
@@ -219,7 +217,7 @@ export function decodeSession({ value, releasedAtMs }: CatalogEntry): StoredSess
   if (value[0] !== formatVersion)
     throw new ClusterError("UNSUPPORTED_VERSION", "a newer release has stored this session; use an upgraded node");
   const end = headBytes + new DataView(value.buffer, value.byteOffset).getUint32(1);
-  const json: SessionJson = JSON.parse(decoder.decode(value.subarray(headBytes, end)));
+  const json: SessionJson = decodeJson(value.subarray(headBytes, end));
   const { subscriptions, starts, former, willDelayMs, willTicket: ticket, ...rest } = json;
   return {
     ...rest,

@@ -1,7 +1,7 @@
 // The HTTP request that pushes one message.
 
 import { formatTime } from "@varve/gateway";
-import { subjectOfBytes } from "@varve/model";
+import { encodeUtf8, toBase64 } from "@varve/model";
 import type { HttpPostRequest } from "@varve/runtime";
 import type { Delivery } from "../delivery/receiver.ts";
 import type { PushSettings } from "../resources/registries.ts";
@@ -39,7 +39,7 @@ export function pushRequest(subscription: string, push: PushSettings, delivery: 
   }
   const message = {
     attributes: attributes.size === 0 ? undefined : Object.fromEntries(attributes),
-    data: data.length === 0 ? undefined : btoa(subjectOfBytes(data)),
+    data: data.length === 0 ? undefined : toBase64(data),
     messageId,
     message_id: messageId,
     orderingKey: orderingKey || undefined,
@@ -47,7 +47,7 @@ export function pushRequest(subscription: string, push: PushSettings, delivery: 
     publish_time: publishTime,
   };
   const json = JSON.stringify({ deliveryAttempt: delivery.deliveryAttempt || undefined, message, subscription });
-  return { url, headers: { ...userAgent, "content-type": "application/json" }, body: new TextEncoder().encode(json) };
+  return { url, headers: { ...userAgent, "content-type": "application/json" }, body: encodeUtf8(json) };
 }
 
 /** Converts a message's attributes to HTTP headers, and leaves out those that cannot be headers. */

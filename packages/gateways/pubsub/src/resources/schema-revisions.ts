@@ -1,6 +1,7 @@
 // Parses the revisions of a schema, and checks messages against them.
 
 import { SchemaError } from "@varve/api";
+import { encodeUtf8 } from "@varve/model";
 import {
   compareSchemas,
   type ParsedAvro,
@@ -36,7 +37,7 @@ export function parseDefinition(message: Decoded<typeof schema> | undefined): De
   if (type !== "AVRO" && type !== "PROTOCOL_BUFFER")
     throw invalidArgument("a schema's type is AVRO or PROTOCOL_BUFFER");
   const definition = { type, text: message!.definition };
-  if (new TextEncoder().encode(definition.text).length > schemaBytesMax)
+  if (encodeUtf8(definition.text).length > schemaBytesMax)
     throw invalidArgument(`a schema's definition may have ${schemaBytesMax} bytes`);
   checkOf(definition);
   return definition;

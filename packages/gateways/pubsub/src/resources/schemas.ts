@@ -1,7 +1,7 @@
 // Stores schemas with their revisions, and checks the messages of a topic that has one.
 
 import { cacheAllowance, type JsonTable, parsedSchemaBytesPerCharacter, type Row, SizedCache } from "@varve/gateway";
-import { type AclResource, ClusterError } from "@varve/model";
+import { type AclResource, ClusterError, encodeJson, toHex } from "@varve/model";
 import { TimeSlicer } from "@varve/runtime";
 import type { PayloadCheck } from "@varve/schemas";
 import { alreadyExists, invalidArgument, notFound, StatusError } from "../errors.ts";
@@ -189,7 +189,7 @@ export class Schemas {
 
   #newRevision({ type, text }: Definition): Revision {
     const { entropy, clock } = this.#registries.gateway.ports;
-    const id = Array.from(entropy.bytes(revisionIdBytes), (byte) => byte.toString(16).padStart(2, "0")).join("");
+    const id = toHex(entropy.bytes(revisionIdBytes));
     return { type, text, id, createdAtMs: Math.floor(clock.wallMs()) };
   }
 }
@@ -227,7 +227,7 @@ function allowedRevisions(revisions: readonly Revision[], { firstRevisionId, las
 }
 
 function checkedSize(schema: StoredSchema): StoredSchema {
-  const bytes = new TextEncoder().encode(JSON.stringify(schema)).length;
+  const bytes = encodeJson(schema).length;
   if (schema.revisions.length <= schemaRevisionsMax && bytes <= schemaTotalBytesMax) return schema;
   const limit = `${schemaRevisionsMax} revisions, of ${schemaTotalBytesMax} bytes in all`;
   throw new StatusError("FAILED_PRECONDITION", `a schema may have ${limit}; delete an old one`);

@@ -1,7 +1,7 @@
 // Converts between messages and Protobuf's JSON, by the tables that describe their binary form.
 
 import { formatTime } from "@varve/gateway";
-import { bytesOfSubject, subjectOfBytes } from "@varve/model";
+import { fromBase64, standardBase64Of, toBase64 } from "@varve/model";
 import { isJsonObject, parseInstant } from "@varve/schemas";
 import { invalidArgument, quoted } from "../errors.ts";
 import { elementsMax } from "../limits.ts";
@@ -89,7 +89,7 @@ function fieldFromJson(name: string, type: FieldType, value: unknown): unknown {
 /** Decodes base64 in either alphabet. */
 function bytesOf(text: string): Uint8Array | undefined {
   try {
-    return bytesOfSubject(atob(text.replaceAll("-", "+").replaceAll("_", "/")));
+    return fromBase64(standardBase64Of(text));
   } catch {
     return undefined;
   }
@@ -127,7 +127,7 @@ function fieldToJson(name: string, type: FieldType, value: unknown): unknown {
     case "int":
       return value === 0 ? undefined : (enums.get(name)?.[value as number] ?? value);
     case "bytes":
-      return btoa(subjectOfBytes(value as Uint8Array)) || undefined;
+      return toBase64(value as Uint8Array) || undefined;
     case "time":
       return isTimestamp(name) ? formatTime(Math.floor(value as number)) : `${(value as number) / 1_000}s`;
     case "present":

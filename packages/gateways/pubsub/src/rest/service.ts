@@ -9,6 +9,7 @@ import {
   parseTarget,
   RestError,
 } from "@varve/listener";
+import { decodeUtf8Strictly, withoutBom } from "@varve/model";
 import type { Counter, StatusName, StreamStatus } from "@varve/runtime";
 import { invalidArgument, statusOf } from "../errors.ts";
 import { publishBytesMax, restBodyBytesMax, restJsonValuesMax, restParametersMax } from "../limits.ts";
@@ -49,7 +50,6 @@ const statusNames: Readonly<Record<number, StatusName>> = {
  * project to bill.
  */
 const systemParameter = /^(?:\$.*|alt|fields|prettyPrint|key|quotaUser)$/;
-const utf8 = new TextDecoder("utf-8", { fatal: true });
 
 export class RestService implements HttpService {
   readonly bodyBytesMax: number = restBodyBytesMax;
@@ -100,7 +100,7 @@ export class RestService implements HttpService {
 function parseBody(body: Uint8Array): object {
   let value: unknown;
   try {
-    const text = utf8.decode(body);
+    const text = withoutBom(decodeUtf8Strictly(body));
     value = hasTooManyJsonValues(text, restJsonValuesMax) ? undefined : JSON.parse(text || "{}");
   } catch {}
   if (isObject(value)) return value;

@@ -1,5 +1,6 @@
 // Decodes a protobuf message by its schema. The schema bounds the depth, and the length of each list.
 
+import { decodeUtf8 } from "@varve/model";
 import { WireReader } from "@varve/transport-grpc";
 import { invalidArgument } from "../errors.ts";
 import { elementsMax } from "../limits.ts";
@@ -31,7 +32,6 @@ const scalarDefaults = {
 } as const;
 const mapEntry = { key: [1, "string"], value: [2, "string"] } as const;
 const time = { seconds: [1, "int"], nanos: [2, "int"] } as const;
-const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 const layouts = new WeakMap<Schema, Layout>();
 
 /**
@@ -65,7 +65,7 @@ function readField(reader: WireReader, field: Field, tag: number, earlier: unkno
   const { type } = field;
   switch (type) {
     case "string":
-      return utf8.decode(reader.bytes());
+      return decodeUtf8(reader.bytes());
     case "bytes":
       return reader.bytes();
     case "bool":
@@ -80,7 +80,7 @@ function readField(reader: WireReader, field: Field, tag: number, earlier: unkno
       return seconds * 1_000 + nanos / 1_000_000;
     }
     case "strings":
-      return append(field, earlier, utf8.decode(reader.bytes()));
+      return append(field, earlier, decodeUtf8(reader.bytes()));
     case "ints": {
       if ((tag & 7) === wireVarint) return append(field, earlier, readInt(reader));
       const outer = reader.enter();

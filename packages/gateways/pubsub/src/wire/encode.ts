@@ -1,7 +1,7 @@
 // Encodes a protobuf message by its schema. It writes from the end to the start, so that the length of a
 // nested message is known when its prefix is due.
 
-import { getOrInsert } from "@varve/model";
+import { encodeUtf8, getOrInsert } from "@varve/model";
 import { type Encodable, type FieldType, isRepeatedMessage, type Schema, wireLength, wireVarint } from "./schema.ts";
 
 type Values = Readonly<Record<string, unknown>>;
@@ -9,7 +9,6 @@ type Values = Readonly<Record<string, unknown>>;
 const mapEntry = { key: [1, "string"], value: [2, "string"] } as const;
 const time = { seconds: [1, "int"], nanos: [2, "int"] } as const;
 const varintBytesMax = 10;
-const utf8 = new TextEncoder();
 const reversedFields = new WeakMap<Schema, readonly (readonly [string, Schema[string]])[]>();
 
 /**
@@ -86,7 +85,7 @@ class BackwardWriter {
     const start = this.#start - text.length;
     for (let at = 0; at < text.length; at += 1) {
       const code = text.charCodeAt(at);
-      if (code > 127) return this.#delimited(number, utf8.encode(text));
+      if (code > 127) return this.#delimited(number, encodeUtf8(text));
       this.#bytes[start + at] = code;
     }
     this.#start = start;

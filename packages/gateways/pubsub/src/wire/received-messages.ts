@@ -1,6 +1,7 @@
 // Encodes the messages of a StreamingPull response into a reusable buffer. `encode` gives the same fields, at several
 // times the cost.
 
+import { encodeUtf8 } from "@varve/model";
 import { slabs } from "@varve/runtime";
 import { lengthSize, uint32Size } from "@varve/transport-grpc";
 import { encode } from "./encode.ts";
@@ -15,7 +16,6 @@ export interface ReceivedMessage {
 }
 
 const tags = { received: 0x0a, ackId: 0x0a, message: 0x12, deliveryAttempt: 0x18, data: 0x0a, messageId: 0x1a };
-const utf8 = new TextEncoder();
 const noBytes = new Uint8Array(0);
 
 /**
@@ -34,7 +34,7 @@ export function encodeReceived(all: readonly ReceivedMessage[], rest: Uint8Array
     all.reduce((sum, received, index) => sum + fieldSize(receivedSize(received, sizes[index]!)), rest.length),
   );
   // One native pass over all texts is much faster than flattening each.
-  const texts = utf8.encode(all.map(({ ackId, message }) => ackId + message.messageId).join(""));
+  const texts = encodeUtf8(all.map(({ ackId, message }) => ackId + message.messageId).join(""));
   let textAt = 0;
   let at = 0;
   for (let index = 0; index < all.length; index += 1) {

@@ -2,7 +2,14 @@
 
 import type { BusCaller, ProtocolContext } from "@varve/gateway";
 import { type HttpRequest, RestError } from "@varve/listener";
-import { type AclOperation, ClusterError, clusterResource, toFailure } from "@varve/model";
+import {
+  type AclOperation,
+  ClusterError,
+  clusterResource,
+  decodeUtf8Strictly,
+  toFailure,
+  withoutBom,
+} from "@varve/model";
 import { Budget, isJsonObject, type Json, type JsonObject, readJson } from "@varve/schemas";
 import type { PulsarNode } from "../node.ts";
 import type { Namespaces } from "./namespaces.ts";
@@ -30,7 +37,7 @@ const bodyStepsMax = 100_000;
 export function bodyOf({ http }: Call): Json {
   if (http.body.length === 0) return null;
   try {
-    return readJson(new TextDecoder("utf-8", { fatal: true }).decode(http.body), new Budget(bodyStepsMax)).value;
+    return readJson(withoutBom(decodeUtf8Strictly(http.body)), new Budget(bodyStepsMax)).value;
   } catch {
     throw new RestError(400, "the body is not valid JSON, or has too many values");
   }

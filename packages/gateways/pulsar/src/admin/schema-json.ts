@@ -1,6 +1,7 @@
 // Converts between a schema of the binary protocol and its JSON in the admin API.
 
 import { RestError } from "@varve/listener";
+import { decodeUtf8, encodeUtf8, withoutBom } from "@varve/model";
 import { Budget, isJsonObject, type Json, type JsonObject, readJson } from "@varve/schemas";
 import type { DatedSchema } from "../schemas.ts";
 import type { Schema } from "../wire/metadata.ts";
@@ -20,7 +21,7 @@ export function jsonOfSchema({ schema, number, createdAtMs }: DatedSchema): Json
     version: number,
     type: typeNames[type] ?? "NONE",
     timestamp: createdAtMs,
-    data: type === keyValueType ? keyValueTextOf(definition) : new TextDecoder().decode(definition),
+    data: type === keyValueType ? keyValueTextOf(definition) : withoutBom(decodeUtf8(definition)),
     properties: Object.fromEntries(properties.map(({ key, value }) => [key, value])),
   };
 }
@@ -36,7 +37,7 @@ export function schemaOfJson({ type: typeName, schema, properties }: JsonObject,
   if (typeof text !== "string") throw new RestError(422, "schema must be a string");
   if (!isJsonObject(given) || Object.values(given).some((value) => typeof value !== "string"))
     throw new RestError(422, "properties must be an object of strings");
-  const definition = type === keyValueType ? keyValueDefinitionOf(text) : new TextEncoder().encode(text);
+  const definition = type === keyValueType ? keyValueDefinitionOf(text) : encodeUtf8(text);
   return {
     name,
     type,
@@ -54,7 +55,7 @@ function keyValueTextOf(definition: Uint8Array): string {
   let at = 0;
   const next = (): Json => {
     const size = at + 4 <= definition.length ? Math.max(0, view.getInt32(at)) : 0;
-    const text = new TextDecoder().decode(definition.subarray(at + 4, at + 4 + size));
+    const text = withoutBom(decodeUtf8(definition.subarray(at + 4, at + 4 + size)));
     at += 4 + size;
     return parsed(text) ?? text;
   };
@@ -64,7 +65,7 @@ function keyValueTextOf(definition: Uint8Array): string {
 function keyValueDefinitionOf(text: string): Uint8Array {
   const json = parsed(text);
   if (!isJsonObject(json)) throw new RestError(422, "a KEY_VALUE schema must be a JSON object with a key and a value");
-  const encode = (part: Json = "") => new TextEncoder().encode(typeof part === "string" ? part : JSON.stringify(part));
+  const encode = (part: Json = "") => encodeUtf8(typeof part === "string" ? part : JSON.stringify(part));
   const parts = [encode(json.key), encode(json.value)];
   const definition = new Uint8Array(parts.reduce((sum, { length }) => sum + 4 + length, 0));
   let at = 0;

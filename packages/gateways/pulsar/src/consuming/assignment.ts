@@ -1,6 +1,6 @@
 // Decides which consumer of a subscription's partition gets a message. It does no I/O.
 
-import { avalanche } from "@varve/model";
+import { avalanche, encodeUtf8 } from "@varve/model";
 import { PulsarError } from "../errors.ts";
 import type { Message } from "../mapping/outgoing.ts";
 import type { Command, SubscriptionType } from "../wire/commands.ts";
@@ -20,7 +20,7 @@ export interface Candidate {
 const hashRangeSize = 65_536;
 const rangesMax = 1_000;
 /** The bytes that Pulsar hashes in place of the key of a message that has none. */
-const noKey = new TextEncoder().encode("NONE_KEY");
+const noKey = encodeUtf8("NONE_KEY");
 
 export class Assignment<Consumer extends Candidate> {
   readonly type: SubscriptionType;

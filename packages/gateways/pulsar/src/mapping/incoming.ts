@@ -1,7 +1,7 @@
 // Turns what a producer sends into records, one per message. Format: docs/formats/pulsar.md.
 
 import { FrameError } from "@varve/listener";
-import { bytesOfSubject, type Compression, DecompressionError, queueHeaders, subjectOfBytes } from "@varve/model";
+import { type Compression, DecompressionError, fromBase64, queueHeaders, subjectOfBytes } from "@varve/model";
 import { batchHeaderBytes, type HeaderField, recordBytesBound } from "@varve/record";
 import { notAllowed } from "../errors.ts";
 import { pulsarBatchBytesMax, pulsarPropertiesMax } from "../limits.ts";
@@ -127,13 +127,13 @@ function recordOf(
   if (deliverAt !== undefined && deliverAt > 0) headers.push({ key: queueHeaders.deliverAt, value: String(deliverAt) });
   headerWriter.message(storedMetadata, stored);
   headers.push({ key: metadataHeader, value: headerWriter.take() });
-  const keyBytes = key !== undefined && isKeyBase64 ? fromBase64(key) : key;
+  const keyBytes = key !== undefined && isKeyBase64 ? decodeKey(key) : key;
   return { key: keyBytes ?? null, value: isValueNull && !isOpaque(stored) ? null : payload, headers };
 }
 
-function fromBase64(text: Uint8Array): Uint8Array {
+function decodeKey(text: Uint8Array): Uint8Array {
   try {
-    return bytesOfSubject(atob(subjectOfBytes(text)));
+    return fromBase64(subjectOfBytes(text));
   } catch {
     throw notAllowed("a key is marked as base64, but is not");
   }

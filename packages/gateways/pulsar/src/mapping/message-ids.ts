@@ -4,7 +4,7 @@
 // A promoted or restored topic gives new messages the offsets of lost ones. From then on, each leader epoch has its own ledger.
 
 import type { LocalBroker } from "@varve/gateway";
-import { successorEpochMin, type TopicId } from "@varve/model";
+import { encodeUtf8, successorEpochMin, type TopicId } from "@varve/model";
 import { murmur2 } from "@varve/record";
 import type { MessageId } from "../wire/metadata.ts";
 
@@ -41,7 +41,7 @@ export class MessageIds {
   #recent: Ledger;
 
   constructor(topicId: TopicId, leaderEpoch: number, endOfEpoch: EndOfEpoch) {
-    this.#firstLedgerId = murmur2(new TextEncoder().encode(topicId)) & firstLedgerMax;
+    this.#firstLedgerId = murmur2(encodeUtf8(topicId)) & firstLedgerMax;
     this.#epochMax = Math.max(leaderEpoch, firstLedgerEpochMax);
     this.#endOfEpoch = endOfEpoch;
     const end = leaderEpoch < successorEpochMin ? Number.POSITIVE_INFINITY : 0;

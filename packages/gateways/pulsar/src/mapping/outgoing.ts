@@ -1,7 +1,7 @@
 // Turns records of any producer into what a consumer receives. Format: docs/formats/pulsar.md.
 
 import { FrameError } from "@varve/listener";
-import { isQueueHeader, isSameList, isUtf8, subjectOfBytes } from "@varve/model";
+import { decodeUtf8, encodeUtf8, isQueueHeader, isSameList, isUtf8, toBase64 } from "@varve/model";
 import type { LogRecord } from "@varve/record";
 import { pulsarFramePaddingBytes, pulsarHeadBytesMax, pulsarMessageBytesMax, pulsarPropertiesMax } from "../limits.ts";
 import type { Entry, OutgoingEntry } from "../wire/frames.ts";
@@ -29,9 +29,7 @@ const entryBytesMax = pulsarMessageBytesMax + pulsarFramePaddingBytes / 2;
  * stored metadata.
  */
 const chunkBytes = 1_048_576;
-const encoder = new TextEncoder();
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-const foreignProducer = encoder.encode("varve");
+const foreignProducer = encodeUtf8("varve");
 const memberWriter = new Writer(65_536);
 const noBytes = new Uint8Array(0);
 
@@ -60,7 +58,7 @@ export function messageOf(record: LogRecord): Message {
   const key = record.key !== null && record.key.length <= pulsarHeadBytesMax ? record.key : null;
   if (key !== null) {
     if (!metadata.isKeyBase64 && !(key.every((byte) => byte < 128) || isUtf8(key))) metadata.isKeyBase64 = true;
-    metadata.key = metadata.isKeyBase64 ? encoder.encode(btoa(subjectOfBytes(key))) : key;
+    metadata.key = metadata.isKeyBase64 ? encodeUtf8(toBase64(key)) : key;
   }
   const headBytes = fixedBytes + (found?.bytes ?? 0) + (metadata.key?.length ?? 0) + addProperties(metadata, record);
   return { offset, key, batchIndex, batchSize, metadata, payload, bytes: headBytes + payload.length };
@@ -75,7 +73,7 @@ function addProperties(metadata: EntryMetadata, { headers }: LogRecord): number 
   for (const header of headers) {
     const { key } = header;
     if (key.startsWith("varve.via.") || isQueueHeader(key)) continue;
-    const value = decoder.decode(header.value ?? noBytes);
+    const value = decodeUtf8(header.value ?? noBytes);
     const size = propertyFramingBytes + utf8Length(key) + utf8Length(value);
     metadata.properties ??= [];
     if (bytes + size > pulsarHeadBytesMax || metadata.properties.length >= pulsarPropertiesMax) continue;
@@ -86,7 +84,7 @@ function addProperties(metadata: EntryMetadata, { headers }: LogRecord): number 
 }
 
 function utf8Length(text: string): number {
-  for (let at = 0; at < text.length; at += 1) if (text.charCodeAt(at) > 127) return encoder.encode(text).length;
+  for (let at = 0; at < text.length; at += 1) if (text.charCodeAt(at) > 127) return encodeUtf8(text).length;
   return text.length;
 }
 
@@ -98,7 +96,7 @@ export function fitsFrame(bytes: number): boolean {
 /** Splits a message that a client would reject as too large into chunks, each with the message's id. */
 export function* chunksOf({ metadata, payload, offset }: Message): Generator<Entry, void> {
   const chunkCount = Math.ceil(payload.length / chunkBytes);
-  const chunked = { chunkedMessageId: encoder.encode(`varve-${offset}`), chunkCount, chunkedBytes: payload.length };
+  const chunked = { chunkedMessageId: encodeUtf8(`varve-${offset}`), chunkCount, chunkedBytes: payload.length };
   for (let chunkIndex = 0; chunkIndex < chunkCount; chunkIndex += 1) {
     const chunk = payload.subarray(chunkIndex * chunkBytes, (chunkIndex + 1) * chunkBytes);
     yield { metadata: { ...metadata, ...chunked, chunkIndex }, payload: chunk };

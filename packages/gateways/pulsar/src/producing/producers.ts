@@ -1,7 +1,7 @@
 // A node's producers. A name has one producer per partition at a time, and an exclusive producer is alone.
 
 import { FairPool, type Gateway, type LocalBroker } from "@varve/gateway";
-import type { PartitionId } from "@varve/model";
+import { encodeUtf8, type PartitionId } from "@varve/model";
 import { KeyedMutex } from "@varve/runtime";
 import { PulsarError } from "../errors.ts";
 import type { LedPartition } from "../led-partition.ts";
@@ -107,7 +107,7 @@ export class Producers {
       else if (previous?.isClosed === false)
         throw new PulsarError("ProducerBusy", `a producer named ${request.name} is connected to ${partition.name}`);
       await previous?.close();
-      const name = new TextEncoder().encode(request.name);
+      const name = encodeUtf8(request.name);
       const log = new ProducerLog(partition, name);
       const last = await log.open(name, signal);
       const closed = () => this.#byName.get(key) === producer && this.#byName.delete(key);

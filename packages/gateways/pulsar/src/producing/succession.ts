@@ -2,7 +2,7 @@
 // waits until it has them all, so two that were served in the order of arrival could wait for each other for ever.
 
 import type { Gateway, LocalBroker } from "@varve/gateway";
-import { ClusterError, type TopicId } from "@varve/model";
+import { ClusterError, decodeJson, encodeJson, type TopicId } from "@varve/model";
 import { type Timer, withTimeout } from "@varve/runtime";
 import type { LedPartition } from "../led-partition.ts";
 import { contenderOf, distance, mayBeDeadlocked, positionsIn, type Queue } from "./contenders.ts";
@@ -34,9 +34,6 @@ const backoffMsMin = 20;
 const backoffMsMax = 1_000;
 const callMsMax = 2_000;
 const queueLengthMax = 100;
-
-const encode = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));
-const decode = <Value>(bytes: Uint8Array) => JSON.parse(new TextDecoder().decode(bytes)) as Value;
 
 export class Succession {
   readonly #access: PartitionAccess;
@@ -117,9 +114,9 @@ export class Succession {
       const leader = broker.leaderOf({ topicId, partition: 0 });
       if (leader === undefined) throw new ClusterError("LEADER_NOT_AVAILABLE", `${topic}-0 has no leader`);
       const response = await withTimeout(clock, callMsMax, "no response", undefined, (signal) =>
-        gateway.links.call(leader.nodeId, service, encode(request), signal),
+        gateway.links.call(leader.nodeId, service, encodeJson(request), signal),
       );
-      return response === undefined ? [] : decode<Queue>(response);
+      return response === undefined ? [] : decodeJson<Queue>(response);
     } catch (error) {
       if (!(error instanceof ClusterError || gateway.node.signal.aborted)) throw error;
       this.#failedAtMs = clock.monotonicMs();
@@ -140,7 +137,7 @@ export function serveFirstPartitions(
 ): Disposable {
   const warned = new WeakSet<object>();
   return gateway.links.serve(service, (_, bytes) => {
-    const { topicId, topic, idle } = decode<QueueRequest>(bytes);
+    const { topicId, topic, idle } = decodeJson<QueueRequest>(bytes);
     const leader = broker.leaderOf({ topicId, partition: 0 });
     if (leader?.nodeId !== gateway.nodeId)
       throw new ClusterError("NOT_LEADER_OR_FOLLOWER", `node ${gateway.nodeId} does not lead ${topic}-0`);
@@ -154,7 +151,7 @@ export function serveFirstPartitions(
         { topic, partition: idle.partition, producers: describe(idle.queue), producersOfPartition0: describe(first) },
       );
     }
-    return encode(first);
+    return encodeJson(first);
   });
 }
 

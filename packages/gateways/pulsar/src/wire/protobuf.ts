@@ -1,6 +1,7 @@
 // A proto2 codec that is driven by field tables. It skips unknown fields, and decodes bytes as views.
 
 import { FrameError } from "@varve/listener";
+import { decodeUtf8, encodeUtf8 } from "@varve/model";
 import { slabs } from "@varve/runtime";
 
 /** A 64-bit integer. It is a bigint only if a number cannot hold it, so equal values are identical. */
@@ -48,8 +49,6 @@ const [varintWire, fixed64Wire, lengthWire, fixed32Wire] = [0, 1, 2, 5];
 const varintBytesMax = 10;
 /** The longest varint that a number sums exactly: seven bytes hold 49 bits. */
 const exactVarintBytes = 7;
-const encoder = new TextEncoder();
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export function message<const Table extends Fields>(fields: Table): MessageType<Shape<Table>> {
   const byNumber: (NamedField | undefined)[] = [];
@@ -107,7 +106,7 @@ function readField(type: FieldType, cursor: Cursor, end: number): unknown {
   const to = endOfField(cursor, Number(varint), end);
   if (typeof type !== "string") return readMessage(type, cursor, to);
   cursor.at = to;
-  return type === "bytes" ? cursor.bytes.subarray(from, to) : decoder.decode(cursor.bytes.subarray(from, to));
+  return type === "bytes" ? cursor.bytes.subarray(from, to) : decodeUtf8(cursor.bytes.subarray(from, to));
 }
 
 function skipField(cursor: Cursor, wire: number, end: number): void {
@@ -229,7 +228,7 @@ export class Writer {
     else if (type === "bool") this.#varint(content ? 1 : 0);
     else if (typeof type !== "string") this.#nested(type, content as object);
     else {
-      const bytes = type === "string" ? encoder.encode(content as string) : (content as Uint8Array);
+      const bytes = type === "string" ? encodeUtf8(content as string) : (content as Uint8Array);
       this.#varint(bytes.length);
       this.raw(bytes);
     }

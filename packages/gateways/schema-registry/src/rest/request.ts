@@ -2,6 +2,7 @@
 
 import { type SchemaDefinition, SchemaError, type SchemaFormat, type SchemaReference } from "@varve/api";
 import { parseTarget, RestError } from "@varve/listener";
+import { decodeUtf8Strictly, withoutBom } from "@varve/model";
 import { Budget, isJsonArray, isJsonObject, type Json, type JsonObject, readJson } from "@varve/schemas";
 import { requestStepsMax } from "../limits.ts";
 
@@ -107,7 +108,7 @@ export function unlessEmpty(value: Json | undefined): JsonObject | undefined {
 function parseBody(body: Uint8Array): JsonObject {
   let json: Json;
   try {
-    json = readJson(new TextDecoder("utf-8", { fatal: true }).decode(body), new Budget(requestStepsMax)).value;
+    json = readJson(withoutBom(decodeUtf8Strictly(body)), new Budget(requestStepsMax)).value;
   } catch {
     throw new RestError(400, "The body is not valid JSON, or has too many values.");
   }

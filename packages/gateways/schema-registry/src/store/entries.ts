@@ -1,6 +1,7 @@
 // The registry's entries in the catalog. Format: docs/formats/schemas.md.
 
 import type { CatalogChange, CatalogTable, RegistrySettings, SchemaFormat, SchemaReference } from "@varve/api";
+import { decodeJson, decodeUtf8, encodeJson, encodeUtf8 } from "@varve/model";
 
 export const schemasTable: CatalogTable = {
   name: "schemas",
@@ -94,8 +95,6 @@ export interface SchemaBody {
   readonly contractJson: string | undefined;
 }
 
-const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
-
 function keyOf(entry: IndexEntry): string {
   switch (entry.kind) {
     case "head":
@@ -116,7 +115,7 @@ export function bodyKeyOf(id: number): string {
 }
 
 export function put(entry: IndexEntry): CatalogChange {
-  return { kind: "put", key: keyOf(entry), value: encoder.encode(JSON.stringify(entry)) };
+  return { kind: "put", key: keyOf(entry), value: encodeJson(entry) };
 }
 
 /**
@@ -134,7 +133,7 @@ export function remove(entry: IndexEntry): CatalogChange {
 }
 
 export function decodeEntry(value: Uint8Array): IndexEntry {
-  return JSON.parse(decoder.decode(value)) as IndexEntry;
+  return decodeJson<IndexEntry>(value);
 }
 
 /**
@@ -142,11 +141,11 @@ export function decodeEntry(value: Uint8Array): IndexEntry {
  * of a write.
  */
 export function putBody(id: number, { text, contractJson = "" }: SchemaBody): CatalogChange {
-  return { kind: "put", key: bodyKeyOf(id), value: encoder.encode(`${contractJson}\n${text}`) };
+  return { kind: "put", key: bodyKeyOf(id), value: encodeUtf8(`${contractJson}\n${text}`) };
 }
 
 export function decodeBody(value: Uint8Array): SchemaBody {
-  const stored = decoder.decode(value);
+  const stored = decodeUtf8(value);
   const end = stored.indexOf("\n");
   return { contractJson: stored.slice(0, end) || undefined, text: stored.slice(end + 1) };
 }

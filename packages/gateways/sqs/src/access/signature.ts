@@ -2,12 +2,11 @@
 // builds the string that the client must have signed. The node's login checks it against the key.
 
 import type { HttpRequest } from "@varve/listener";
-import { bytesOfSubject, epochDaysOf } from "@varve/model";
+import { bytesOfSubject, epochDaysOf, toHex } from "@varve/model";
 import type { Hashing } from "@varve/runtime";
 import type { RequestSignature } from "@varve/security";
 import { quoted, SqsError } from "../errors.ts";
 import { sqsClockSkewMsMax, sqsPresignedSecondsMax } from "../limits.ts";
-import { hexOf } from "../wire/bytes.ts";
 import { type Parameter, parseForm, splitTarget } from "../wire/form.ts";
 import { integerOf } from "../wire/input.ts";
 
@@ -57,7 +56,7 @@ export function readSignature(request: SignedRequest, hashing: Hashing, nowMs: n
   checkDate(date, claims.lifetimeMs, nowMs);
   if (day !== date.slice(0, 8)) throw mismatch("the day of the credential's scope is not that of X-Amz-Date");
 
-  const sha256 = (bytes: Uint8Array) => hexOf(hashing.hash("sha256", bytes));
+  const sha256 = (bytes: Uint8Array) => toHex(hashing.hash("sha256", bytes));
   const canonicalRequest = [
     request.method,
     canonicalPath(path),

@@ -1,12 +1,12 @@
 // Lists queues, in pages. A page's token is the last name on it.
 
-import { exactTextOf } from "@varve/model";
+import { encodeUtf8, exactTextOf, toBase64 } from "@varve/model";
 import type { Action, Call } from "../call.ts";
 import { invalidValue } from "../errors.ts";
 import { sqsListedQueuesMax } from "../limits.ts";
 import { requireQueue, sourceQueuesOf, visibleQueues } from "../queues/lookup.ts";
 import { isQueueName, urlOf } from "../queues/names.ts";
-import { fromBase64, toBase64, utf8 } from "../wire/bytes.ts";
+import { tryFromBase64 } from "../wire/bytes.ts";
 
 export const listQueues: Action = async (call) => {
   const { urls, NextToken } = await pageOf(call, (after) => queuesOf(call, after));
@@ -40,7 +40,7 @@ async function pageOf({ input, origin }: Call, namesAfter: (after: string | unde
   return { urls: names.map((name) => urlOf(origin, name)), NextToken };
 }
 
-export const tokenOfName = (name: string): string => toBase64(utf8(name));
+export const tokenOfName = (name: string): string => toBase64(encodeUtf8(name));
 
 /**
  * Decodes a paging token into the name after which the listing continues.
@@ -48,7 +48,7 @@ export const tokenOfName = (name: string): string => toBase64(utf8(name));
  */
 export function nameOfToken(token: string | undefined, isName: (name: string) => boolean): string | undefined {
   if (!token) return undefined;
-  const bytes = fromBase64(token);
+  const bytes = tryFromBase64(token);
   const name = bytes && exactTextOf(bytes);
   if (name === undefined || !isName(name)) throw invalidValue("NextToken is not from an earlier response");
   return name;

@@ -1,5 +1,6 @@
 // SendMessage and SendMessageBatch. A response follows the replicated, fsynced write.
 
+import { toHex } from "@varve/model";
 import type { Action, Call } from "../call.ts";
 import { orError, SqsError } from "../errors.ts";
 import { sqsMessageBytesMax } from "../limits.ts";
@@ -8,7 +9,6 @@ import { type NewMessage, parseMessage, traceOfHeader } from "../messages/new-me
 import { type Stored, storeInQueue } from "../messages/store.ts";
 import { withQueue } from "../queues/lookup.ts";
 import { isFifoName } from "../queues/names.ts";
-import { hexOf } from "../wire/bytes.ts";
 import type { Output } from "../wire/codec.ts";
 import type { Input } from "../wire/input.ts";
 import { batchOutput, type EntryResult, entriesOf, mapValid, onlyResult, requireBatchBytes } from "./batch.ts";
@@ -41,7 +41,7 @@ function outputOf({ node }: Call, message: NewMessage, { messageId, sequenceNumb
   const { hashing } = node.ports;
   return {
     MessageId: messageId,
-    MD5OfMessageBody: hexOf(hashing.hash("md5", message.body)),
+    MD5OfMessageBody: toHex(hashing.hash("md5", message.body)),
     MD5OfMessageAttributes: attributesDigest(hashing, message.attributes),
     MD5OfMessageSystemAttributes: message.trace && attributesDigest(hashing, [message.trace]),
     SequenceNumber: sequenceNumber,

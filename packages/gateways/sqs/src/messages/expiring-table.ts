@@ -1,10 +1,9 @@
 // A catalog table of JSON values that expire, spread over the catalog's shards by a hash of their keys.
 
 import type { CatalogApi, CatalogEntry, CatalogTable } from "@varve/api";
-import { ClusterError, exactTextOf, failureOf } from "@varve/model";
+import { ClusterError, encodeJson, encodeUtf8, exactTextOf, failureOf, toBase64 } from "@varve/model";
 import { sqsDeduplicationIdsMax, sqsOptionalWriteMsMax } from "../limits.ts";
 import type { SqsPorts } from "../ports.ts";
-import { toBase64, utf8 } from "../wire/bytes.ts";
 
 export interface Expiring<Value> {
   readonly key: string;
@@ -32,7 +31,7 @@ export class ExpiringTable<Value> {
    * @param parts contain no space.
    */
   keyOf(...parts: readonly string[]): string {
-    return toBase64(this.#ports.hashing.hash("sha256", utf8(parts.join(" "))).subarray(0, keyBytes));
+    return toBase64(this.#ports.hashing.hash("sha256", encodeUtf8(parts.join(" "))).subarray(0, keyBytes));
   }
 
   /** Whether an entry is unexpired. The key-value store deletes an entry only a little after it has expired. */
@@ -51,7 +50,7 @@ export class ExpiringTable<Value> {
    */
   async put(entry: Expiring<Value>, signal: AbortSignal): Promise<Expiring<Value> | undefined> {
     const { key, expiresAtMs, version: ifVersion } = entry;
-    const change = { kind: "put", key, value: utf8(JSON.stringify(entry.value)), expiresAtMs, ifVersion } as const;
+    const change = { kind: "put", key, value: encodeJson(entry.value), expiresAtMs, ifVersion } as const;
     const result = await this.#catalog.write(this.#table, [change], signal);
     if (result.kind === "written") return { ...entry, version: result.version };
     return result.current && decode(result.current);

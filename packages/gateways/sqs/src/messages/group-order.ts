@@ -2,10 +2,10 @@
 // engine hands out jobs in the order of their offsets, so a small receive takes a full batch and returns the rest.
 
 import type { PulledJob, PullOptions } from "@varve/gateway";
+import { toHex } from "@varve/model";
 import type { Call } from "../call.ts";
 import { sqsBatchEntriesMax } from "../limits.ts";
 import type { Queue } from "../queues/definition.ts";
-import { hexOf } from "../wire/bytes.ts";
 
 /**
  * The shortest lock with which a FIFO receive acquires messages. It then chooses among them, and can return the
@@ -40,7 +40,7 @@ function groupsOf(jobs: readonly PulledJob[]): PulledJob[][] {
   const groups = new Map<string, PulledJob[]>();
   for (const job of jobs) {
     // Another producer's key can be huge. Two groups that get one name still keep their orders.
-    const name = job.record.key === null ? "" : hexOf(job.record.key.subarray(0, 128));
+    const name = job.record.key === null ? "" : toHex(job.record.key.subarray(0, 128));
     groups.set(name, [...(groups.get(name) ?? []), job]);
   }
   return [...groups.values()];

@@ -1,10 +1,10 @@
 // The attributes of a message: AWS's rules for them, their digest, and the choice of those to return.
 
-import { exactTextOf } from "@varve/model";
+import { encodeUtf8, exactTextOf, toBase64, toHex } from "@varve/model";
 import type { Hashing } from "@varve/runtime";
 import { invalidValue, quoted, SqsError } from "../errors.ts";
 import { sqsAttributePrefixesMax, sqsMessageAttributesMax } from "../limits.ts";
-import { fromBase64, hexOf, isAllowedText, toBase64, utf8 } from "../wire/bytes.ts";
+import { isAllowedText, tryFromBase64 } from "../wire/bytes.ts";
 import type { Output } from "../wire/codec.ts";
 import type { Input } from "../wire/input.ts";
 
@@ -62,7 +62,7 @@ function parseValue(name: string, type: string, input: Input): Uint8Array {
     throw new SqsError("InvalidMessageContents", `attribute ${name} has a character that SQS does not allow`);
   if (type.startsWith("Number") && (text.length > lengthMax || !numberForm.test(text)))
     throw invalidValue(`the value of attribute ${name} is not a number`);
-  const value = isBinaryType(type) ? fromBase64(text) : utf8(text);
+  const value = isBinaryType(type) ? tryFromBase64(text) : encodeUtf8(text);
   if (value === undefined || value.length === 0)
     throw invalidValue(`attribute ${name} of type ${type} needs a valid ${member} that is not empty`);
   return value;
@@ -70,7 +70,7 @@ function parseValue(name: string, type: string, input: Input): Uint8Array {
 
 /** The bytes that attributes count towards the size of a message. */
 export function attributeBytes(attributes: readonly MessageAttribute[]): number {
-  return attributes.reduce((sum, { name, type, value }) => sum + utf8(name + type).length + value.length, 0);
+  return attributes.reduce((sum, { name, type, value }) => sum + encodeUtf8(name + type).length + value.length, 0);
 }
 
 /** Computes the MD5 of a message's attributes, which SDKs verify. Undefined without attributes. */
@@ -86,12 +86,12 @@ export function attributesDigest(hashing: Hashing, attributes: readonly MessageA
     at += 4 + field.length;
   };
   for (const { name, type, value } of attributes.toSorted((one, other) => (one.name < other.name ? -1 : 1))) {
-    write(utf8(name));
-    write(utf8(type));
+    write(encodeUtf8(name));
+    write(encodeUtf8(type));
     bytes[at++] = isBinaryType(type) ? 2 : 1;
     write(value);
   }
-  return hexOf(hashing.hash("md5", bytes));
+  return toHex(hashing.hash("md5", bytes));
 }
 
 export type Selector = (name: string) => boolean;

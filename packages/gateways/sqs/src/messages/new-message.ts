@@ -1,10 +1,11 @@
 // Reads and checks a message that a client sends.
 
+import { encodeUtf8, toHex } from "@varve/model";
 import type { Hashing } from "@varve/runtime";
 import { invalidValue, quoted, SqsError } from "../errors.ts";
 import { sqsDelaySecondsMax } from "../limits.ts";
 import type { QueueAttributes } from "../queues/attributes.ts";
-import { hexOf, isAllowedText, utf8 } from "../wire/bytes.ts";
+import { isAllowedText } from "../wire/bytes.ts";
 import { type Input, missing } from "../wire/input.ts";
 import { attributeBytes, type MessageAttribute, parseMessageAttributes } from "./message-attributes.ts";
 
@@ -43,7 +44,7 @@ export function parseMessage(input: Input, queue: QueueAttributes, hashing: Hash
     const allowed = "#x9, #xA, #xD, #x20 to #xD7FF, #xE000 to #xFFFD and #x10000 to #x10FFFF";
     throw new SqsError("InvalidMessageContents", `the message body has a character other than ${allowed}`);
   }
-  const body = utf8(text);
+  const body = encodeUtf8(text);
   const attributes = parseMessageAttributes(input.structureMap("MessageAttributes"));
   const sizeBytes = body.length + attributeBytes(attributes);
   if (sizeBytes > Number(queue.MaximumMessageSize))
@@ -57,7 +58,7 @@ export function parseMessage(input: Input, queue: QueueAttributes, hashing: Hash
     if (delaySeconds) throw invalidValue("a FIFO queue takes DelaySeconds as an attribute, not for each message");
     if (deduplicationId === undefined && queue.ContentBasedDeduplication !== "true")
       throw invalidValue("the message needs a MessageDeduplicationId, or the queue ContentBasedDeduplication");
-    deduplicationId ??= hexOf(hashing.hash("sha256", body));
+    deduplicationId ??= toHex(hashing.hash("sha256", body));
     delaySeconds = undefined;
   } else if (deduplicationId !== undefined) throw invalidValue("only a FIFO queue takes a MessageDeduplicationId");
   const delayMs = (delaySeconds ?? Number(queue.DelaySeconds)) * 1_000;
@@ -79,7 +80,7 @@ export function tokenOf(input: Input, name: string): string | undefined {
  */
 export function traceOfHeader(header: string | undefined): MessageAttribute | undefined {
   if (header === undefined || header.length > traceBytesMax || !/^[ -~]+$/.test(header)) return undefined;
-  return { name: traceName, type: "String", value: utf8(header) };
+  return { name: traceName, type: "String", value: encodeUtf8(header) };
 }
 
 function traceOf(input: Input): MessageAttribute | undefined {

@@ -2,10 +2,10 @@
 
 import type { ConsumerRecord } from "@varve/client";
 import type { Named, NamedRecord } from "@varve/gateway";
-import { deadLetterHeaderPrefix, queueHeaders } from "@varve/model";
+import { deadLetterHeaderPrefix, encodeUtf8, queueHeaders, toBase64, toHex } from "@varve/model";
 import type { Hashing } from "@varve/runtime";
 import { isFifoName, isQueueName } from "../queues/names.ts";
-import { allowedTextOf, hexOf, toBase64, utf8, uuidOf } from "../wire/bytes.ts";
+import { allowedTextOf, uuidOf } from "../wire/bytes.ts";
 import { integerOf } from "../wire/input.ts";
 import { isAttributeName, isAttributeType, isBinaryType, type MessageAttribute } from "./message-attributes.ts";
 import { isToken, type NewMessage } from "./new-message.ts";
@@ -27,7 +27,7 @@ export const sqsHeaders = {
  * The message attribute that marks a body as base64-encoded, because the record's value is not text that SQS can
  * carry.
  */
-export const base64Flag: MessageAttribute = { name: "varve.encoding", type: "String", value: utf8("base64") };
+export const base64Flag: MessageAttribute = { name: "varve.encoding", type: "String", value: encodeUtf8("base64") };
 
 const groupPrefix = "sqs.";
 const noBytes = new Uint8Array(0);
@@ -75,7 +75,7 @@ export class StoredMessage {
   /** Derives a UUID from the record's position and `purpose`, so that it is the same whenever this record is read. */
   positionId(purpose: string): string {
     const { partition, offset } = this.#record;
-    return uuidOf(this.#hashing.hash("sha256", utf8(`${purpose} ${this.#queue.topicId} ${partition} ${offset}`)));
+    return uuidOf(this.#hashing.hash("sha256", encodeUtf8(`${purpose} ${this.#queue.topicId} ${partition} ${offset}`)));
   }
 
   /** The message's SentTimestamp. As in SQS, a move to a dead-letter queue restarts it only for FIFO queues. */
@@ -93,7 +93,7 @@ export class StoredMessage {
     const { key } = this.#record;
     if (key === null || key.length === 0) return undefined;
     const text = allowedTextOf(key);
-    return text !== undefined && isToken(text) ? text : hexOf(this.#hashing.hash("sha256", key));
+    return text !== undefined && isToken(text) ? text : toHex(this.#hashing.hash("sha256", key));
   }
 
   get deduplicationId(): string {
@@ -117,7 +117,7 @@ export class StoredMessage {
     const value = this.#record.value ?? noBytes;
     const plain = allowedTextOf(value);
     const text = plain ?? toBase64(value);
-    const md5 = hexOf(this.#hashing.hash("md5", plain === undefined ? utf8(text) : value));
+    const md5 = toHex(this.#hashing.hash("md5", plain === undefined ? encodeUtf8(text) : value));
     return { text, md5, isBase64: plain === undefined };
   }
 

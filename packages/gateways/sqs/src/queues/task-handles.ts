@@ -1,15 +1,15 @@
 // The handle of a move task. Varve's form is QUEUE:ID. AWS's form, which `sqs.strict` hands out, is JSON in base64.
 
-import { exactTextOf } from "@varve/model";
+import { encodeJson, exactTextOf, toBase64 } from "@varve/model";
 import type { Call } from "../call.ts";
-import { fromBase64, toBase64, utf8 } from "../wire/bytes.ts";
+import { tryFromBase64 } from "../wire/bytes.ts";
 import { arnOf } from "./names.ts";
 
 const awsForm = /^\{"taskId":"([^"]*)","sourceArn":"[^"]*:([^":]*)"\}$/;
 
 export function taskHandleOf({ node, region }: Call, queueName: string, taskId: string): string {
   if (!node.isStrict) return `${queueName}:${taskId}`;
-  return toBase64(utf8(JSON.stringify({ taskId, sourceArn: arnOf(region, queueName) })));
+  return toBase64(encodeJson({ taskId, sourceArn: arnOf(region, queueName) }));
 }
 
 /**
@@ -20,7 +20,7 @@ export function taskHandleOf({ node, region }: Call, queueName: string, taskId: 
 export function parseTaskHandle(handle: string): { readonly queueName: string; readonly taskId: string } | undefined {
   const [name = "", id] = handle.split(":", 2);
   if (id !== undefined) return { queueName: name, taskId: id };
-  const bytes = fromBase64(handle);
+  const bytes = tryFromBase64(handle);
   const [, taskId, queueName] = awsForm.exec((bytes && exactTextOf(bytes)) ?? "") ?? [];
   return taskId === undefined || queueName === undefined ? undefined : { queueName, taskId };
 }

@@ -2,7 +2,7 @@
 // limits reject is dead-lettered or dropped.
 
 import type { Row } from "@varve/gateway";
-import { ClusterError } from "@varve/model";
+import { ClusterError, encodeUtf8 } from "@varve/model";
 import { type RateQuota, unlimited } from "@varve/security";
 import type { Requester } from "../access/policies.ts";
 import type { Call, SqsNode } from "../call.ts";
@@ -12,7 +12,7 @@ import type { NewMessage } from "../messages/new-message.ts";
 import { storeInQueue, type Writer } from "../messages/store.ts";
 import type { Queue } from "../queues/definition.ts";
 import { isFifoName, nameOfArn } from "../queues/names.ts";
-import { utf8, uuidOf } from "../wire/bytes.ts";
+import { uuidOf } from "../wire/bytes.ts";
 import { deadLetterQueueOf } from "./attributes.ts";
 import { topicArnOf } from "./names.ts";
 import { envelopeOf, type Published } from "./notification.ts";
@@ -134,9 +134,9 @@ function quotaOf({ subscription, publisher }: Delivery): RateQuota {
 function copyOf({ node, topic, publisher, subscription: { key, value } }: Delivery, message: Published): Copy {
   const { messageId, sender, trace, groupId, deduplicationId } = message;
   const isRaw = value.attributes.RawMessageDelivery === "true";
-  const body = isRaw ? message.body : utf8(envelopeOf(topic, key, message));
+  const body = isRaw ? message.body : encodeUtf8(envelopeOf(topic, key, message));
   const attributes = isRaw ? message.attributes : [];
-  const fixedId = uuidOf(node.ports.hashing.hash("sha256", utf8(`${key} ${messageId}`)));
+  const fixedId = uuidOf(node.ports.hashing.hash("sha256", encodeUtf8(`${key} ${messageId}`)));
   const sizeBytes = body.length + attributeBytes(attributes);
   const sentAtMs = publisher === undefined ? message.publishedMs : undefined;
   return { fixedId, sentAtMs, sender, body, attributes, trace, groupId, deduplicationId, sizeBytes };

@@ -6,11 +6,10 @@
 // and needs no lease. A new leader first waits for the publishes that its predecessors granted.
 
 import type { Gateway, LocalBroker, ProtocolContext, TopicRef } from "@varve/gateway";
-import { ClusterError, exactTextOf, failureOf, type NodeId } from "@varve/model";
+import { ClusterError, encodeJson, exactTextOf, failureOf, type NodeId, toHex } from "@varve/model";
 import { KeyedMutex, sleep } from "@varve/runtime";
 import { noSuchTopic, SqsError } from "../errors.ts";
 import { snsLockCallsMax, snsLockWaitMsMax, snsTopicsMax } from "../limits.ts";
-import { hexOf, utf8 } from "../wire/bytes.ts";
 
 /**
  * One leader epoch of an SNS FIFO topic's first partition, whose leader grants the locks of the topic's message
@@ -89,7 +88,7 @@ export class GroupSequencer {
         const leader = this.#broker.leaderOf({ topicId, partition: 0 });
         if (leader === undefined && (await this.#gateway.topic(topic)).topicId !== topicId) throw noSuchTopic();
         if (leader === undefined || this.#attempts.size >= snsLockCallsMax) continue;
-        const ticket = hexOf(entropy.bytes(12));
+        const ticket = toHex(entropy.bytes(12));
         const attempt: Attempt<Result> = { term: { topicId, epoch: leader.epoch }, publish };
         this.#attempts.set(ticket, attempt);
         try {
@@ -173,7 +172,7 @@ export class GroupSequencer {
     };
     let timer = ports.clock.setTimer(recheckMs, recheck);
     try {
-      return (await links.call(node, service, utf8(JSON.stringify(request)), abandoned.signal)) !== undefined;
+      return (await links.call(node, service, encodeJson(request), abandoned.signal)) !== undefined;
     } finally {
       timer.cancel();
     }

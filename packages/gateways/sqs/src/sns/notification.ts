@@ -1,7 +1,7 @@
 // Reads and checks a message that a client publishes, and gives the forms in which filters and queues see it.
 
 import { formatTime } from "@varve/gateway";
-import { exactTextOf, tryParseJson } from "@varve/model";
+import { encodeUtf8, exactTextOf, toBase64, toHex, tryParseJson } from "@varve/model";
 import type { Call } from "../call.ts";
 import { invalidValue, SqsError } from "../errors.ts";
 import { snsMessageAttributesMax, snsMessageBytesMax } from "../limits.ts";
@@ -14,7 +14,6 @@ import {
 import { type NewMessage, tokenOf, traceOfHeader } from "../messages/new-message.ts";
 import type { Appended, Stored } from "../messages/store.ts";
 import { isFifoName } from "../queues/names.ts";
-import { hexOf, toBase64, utf8 } from "../wire/bytes.ts";
 import type { Input } from "../wire/input.ts";
 import { isObject } from "./filter-conditions.ts";
 import { topicArnOf } from "./names.ts";
@@ -33,7 +32,7 @@ export type Published = Notification & Stored;
 /** A message that the running publish has written to its topic's log. */
 export type Logged = Notification & Appended;
 
-const placeholderSignature = toBase64(utf8("unsigned"));
+const placeholderSignature = toBase64(encodeUtf8("unsigned"));
 
 /**
  * Parses and validates a message of a Publish request.
@@ -46,21 +45,21 @@ export function parseNotification(
 ): Notification {
   const message = input.requiredText("Message");
   const attributes = attributesOf(input);
-  const sizeBytes = utf8(message).length + attributeBytes(attributes);
+  const sizeBytes = encodeUtf8(message).length + attributeBytes(attributes);
   if (sizeBytes > snsMessageBytesMax)
     throw invalidValue(`the message has ${sizeBytes} bytes, and a topic allows ${snsMessageBytesMax}`);
   const subject = input.text("Subject");
   if (subject !== undefined && !/^\P{Cc}{1,100}$/u.test(subject))
     throw invalidValue("Subject must have 1 to 100 characters, and no control character");
   const text = textForQueues(message, input.text("MessageStructure"));
-  const body = utf8(text);
+  const body = encodeUtf8(text);
   const groupId = tokenOf(input, "MessageGroupId");
   let deduplicationId = tokenOf(input, "MessageDeduplicationId");
   if (isFifoName(topic.name)) {
     if (groupId === undefined) throw invalidValue("a message to a FIFO topic needs a MessageGroupId");
     if (deduplicationId === undefined && topic.attributes.attributes.ContentBasedDeduplication !== "true")
       throw invalidValue("the message needs a MessageDeduplicationId, or the topic ContentBasedDeduplication");
-    deduplicationId ??= hexOf(node.ports.hashing.hash("sha256", body));
+    deduplicationId ??= toHex(node.ports.hashing.hash("sha256", body));
   } else if (deduplicationId !== undefined) throw invalidValue("only a FIFO topic takes a MessageDeduplicationId");
   const publishedMs = Math.floor(node.ports.clock.wallMs());
   const trace = traceOfHeader(traceHeader);

@@ -3,13 +3,12 @@
 
 import type { Catalog, CatalogChange, CatalogEntry, CatalogTable } from "@varve/api";
 import type { Listing, RecordPosition } from "@varve/gateway";
-import { exactTextOf, hasCode } from "@varve/model";
+import { encodeJson, exactTextOf, hasCode } from "@varve/model";
 import type { Clock } from "@varve/runtime";
 import { SqsError } from "../errors.ts";
 import { snsOutboxBytesMax, snsOutboxEntriesMax, sqsDeduplicationMs } from "../limits.ts";
 import type { Claim } from "../messages/deduplication.ts";
 import { sequenceNumberOf } from "../messages/records.ts";
-import { utf8 } from "../wire/bytes.ts";
 import type { Topic } from "./topics.ts";
 
 /**
@@ -119,7 +118,7 @@ export class Outbox {
    */
   async add(entries: readonly Pending[], heads: readonly GroupHead[], signal: AbortSignal): Promise<void> {
     const expiresAtMs = Math.ceil(this.#clock.wallMs()) + sqsDeduplicationMs;
-    const put = (key: string, value: object) => ({ kind: "put", key, value: utf8(JSON.stringify(value)) }) as const;
+    const put = (key: string, value: object) => ({ kind: "put", key, value: encodeJson(value) }) as const;
     const changes: CatalogChange[] = [
       ...entries.map(({ key, ...value }) => put(key, value)),
       ...heads.map(({ key, claims, version }) => ({ ...put(key, claims), ifVersion: version, expiresAtMs })),

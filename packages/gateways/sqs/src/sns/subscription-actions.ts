@@ -1,6 +1,7 @@
 // Subscribes SQS queues to SNS topics, and lists, changes and ends those subscriptions.
 
 import { entryNameOf, homeTopicOf, type NamedAccess, type Row } from "@varve/gateway";
+import { encodeUtf8 } from "@varve/model";
 import { stateLimits } from "@varve/runtime";
 import { nameOfToken, tokenOfName } from "../actions/lists.ts";
 import type { Action, Call } from "../call.ts";
@@ -8,7 +9,7 @@ import { invalidValue, quoted, SqsError } from "../errors.ts";
 import { snsPageSize, snsSubscriptionsMax } from "../limits.ts";
 import { findQueue } from "../queues/lookup.ts";
 import { accountId, isFifoName, nameOfArn, userArnOf } from "../queues/names.ts";
-import { utf8, uuidOf } from "../wire/bytes.ts";
+import { uuidOf } from "../wire/bytes.ts";
 import type { Output } from "../wire/codec.ts";
 import {
   checkSubscription,
@@ -36,7 +37,7 @@ const subscribe: Action = async (call) => {
   const topic = await requireTopic(call, "read");
   if (isFifoName(queue) && !isFifoName(topic.name)) throw invalidValue("only a FIFO topic can feed a FIFO queue");
   // The key follows from the queue, so that concurrent calls make one subscription.
-  const key = `${topic.name}:${uuidOf(node.ports.hashing.hash("sha256", utf8(`${topic.id} ${queue}`)))}`;
+  const key = `${topic.name}:${uuidOf(node.ports.hashing.hash("sha256", encodeUtf8(`${topic.id} ${queue}`)))}`;
   const attributes = mergeAttributes(defaultSubscriptionAttributes, given);
   const subscription = await ownedByCaller(call, { topicEntryId: topic.id, endpoint, attributes });
   for (let isDone = false; !isDone;) {

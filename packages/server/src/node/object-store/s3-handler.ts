@@ -5,6 +5,7 @@ import { Agent as HttpAgent, type IncomingMessage } from "node:http";
 import { Agent as HttpsAgent } from "node:https";
 import { Readable } from "node:stream";
 import { NodeHttpHandler, type NodeHttpHandlerOptions } from "@smithy/node-http-handler";
+import { decodeUtf8, withoutBom } from "@varve/model";
 import { slabs } from "@varve/runtime";
 import { keepAliveMs, type ResponseHead } from "./range-socket.ts";
 
@@ -74,7 +75,7 @@ function bodyBytesMax(request: Request): number {
 function isFromStore(request: Request, response: Response, body: Uint8Array): boolean {
   const range = rangeOf(request);
   if (range !== undefined) return isObjectRange(response, range[0]!, body.length);
-  const text = new TextDecoder().decode(body).trim();
+  const text = withoutBom(decodeUtf8(body)).trim();
   if (request.method === "GET") return text.includes("</ListBucketResult>");
   // The client reports an `Error`, with which S3 can end a completion that began with status 200.
   if (request.method === "POST") return /<\/(\w+MultipartUpload\w+|Error)>/.test(text);

@@ -1,6 +1,6 @@
 // Writes, revokes and reads the settled marker.
 
-import type { Generation } from "@varve/model";
+import { decodeUtf8, encodeUtf8, type Generation } from "@varve/model";
 import type { Disk } from "@varve/runtime";
 import { isTransient } from "../io/disk-errors.ts";
 import { readSideFile, replaceFile, unlinkIfExists } from "../io/files.ts";
@@ -29,7 +29,7 @@ export class SettledMarker {
   /** Writes the marker, once, unless it is revoked. A transient disk error only makes the next recovery slower. */
   async write(): Promise<void> {
     if (this.#isRevoked || this.#writing !== undefined) return;
-    const content = new TextEncoder().encode(textOf(this.#generation));
+    const content = encodeUtf8(textOf(this.#generation));
     this.#writing = replaceFile(this.#disk, settledMarkerFile, content, false).catch((error: unknown) => {
       if (!isTransient(error)) throw error;
     });
@@ -60,7 +60,7 @@ export class SettledMarker {
 export async function takeSettledMarker(disk: Disk, generation: Generation): Promise<boolean> {
   const content = await readSideFile(disk, settledMarkerFile, markerBytesMax);
   await unlinkIfExists(disk, settledMarkerFile);
-  return content !== undefined && new TextDecoder().decode(content) === textOf(generation);
+  return content !== undefined && decodeUtf8(content) === textOf(generation);
 }
 
 function textOf({ number, salt }: Generation): string {

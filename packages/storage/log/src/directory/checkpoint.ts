@@ -5,6 +5,7 @@
 import {
   type Compression,
   CorruptionError,
+  encodeUtf8,
   type Generation,
   type Offset,
   type PartitionId,
@@ -46,8 +47,6 @@ interface WritePorts {
   readonly disk: Disk;
 }
 
-const encoder = new TextEncoder();
-
 export function render(
   version: number,
   head: readonly string[],
@@ -55,7 +54,7 @@ export function render(
   compression: Compression,
 ): string {
   const body = `${[String(version), String(lines.length), ...head, ...lines].join("\n")}\n`;
-  return `${body}crc32c ${compression.crc32c(encoder.encode(body)).toString(16).padStart(8, "0")}\n`;
+  return `${body}crc32c ${compression.crc32c(encodeUtf8(body)).toString(16).padStart(8, "0")}\n`;
 }
 
 interface Parsed {
@@ -79,7 +78,7 @@ export function parse(
   const lines = text.split("\n");
   const checksumLine = lines.at(-2) ?? "";
   const body = text.slice(0, Math.max(0, text.length - checksumLine.length - 1));
-  const checksum = compression.crc32c(encoder.encode(body)).toString(16).padStart(8, "0");
+  const checksum = compression.crc32c(encodeUtf8(body)).toString(16).padStart(8, "0");
   if (lines.at(-1) !== "" || checksumLine !== `crc32c ${checksum}`) fail("the checkpoint does not match its checksum");
   if (lines[0] !== "1") fail(`the checkpoint has version ${JSON.stringify(lines[0])}; only version 1 is supported`);
   const headLines = columns.head > 0 ? 1 : 0;

@@ -1,7 +1,7 @@
 // The clean-shutdown marker, which lets the next startup skip recovery. It is durably removed
 // before the next journal write.
 
-import type { Compression } from "@varve/model";
+import { type Compression, encodeUtf8 } from "@varve/model";
 import type { Disk } from "@varve/runtime";
 import { unlinkIfExists } from "../io/files.ts";
 import { isUnreadable } from "../io/read-retries.ts";
@@ -16,13 +16,11 @@ export interface CleanMarker {
   readonly mayLackUnsynced: boolean;
 }
 
-const encoder = new TextEncoder();
-
 /** Writes the clean-shutdown marker. It is durable when this resolves. */
 export async function writeCleanMarker(disk: Disk, marker: CleanMarker, compression: Compression): Promise<void> {
   const { generation, lastLsn, mayLackUnsynced } = marker;
   const body = `{"version":1,"generation":${generation},"lastLsn":${lastLsn},"mayLackUnsynced":${mayLackUnsynced}}`;
-  await replaceTextFile(disk, cleanMarkerFile, `${body}\n${compression.crc32c(encoder.encode(body))}\n`);
+  await replaceTextFile(disk, cleanMarkerFile, `${body}\n${compression.crc32c(encodeUtf8(body))}\n`);
 }
 
 /**
@@ -37,7 +35,7 @@ export async function readCleanMarker(disk: Disk, compression: Compression): Pro
   if (text === undefined) return undefined;
   const [body, checksum] = text.split("\n");
   const match = /^\{"version":1,"generation":([0-9]+),"lastLsn":([0-9]+),"mayLackUnsynced":(true|false)\}$/.exec(body!);
-  if (match === null || String(compression.crc32c(encoder.encode(body!))) !== checksum) return undefined;
+  if (match === null || String(compression.crc32c(encodeUtf8(body!))) !== checksum) return undefined;
   return { generation: Number(match[1]), lastLsn: Number(match[2]), mayLackUnsynced: match[3] === "true" };
 }
 

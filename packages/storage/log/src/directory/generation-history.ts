@@ -1,7 +1,7 @@
 // Remembers the directory's recent generations, from which the controller recognizes a restored
 // copy. A missing entry proves nothing, so the file is never synced and may be lost.
 
-import type { Compression, Generation } from "@varve/model";
+import { type Compression, encodeUtf8, type Generation } from "@varve/model";
 import type { Ports } from "@varve/runtime";
 import { isTransient } from "../io/disk-errors.ts";
 import { replaceFile } from "../io/files.ts";
@@ -16,8 +16,6 @@ export const generationHistoryFile = "generation-history";
 export const generationsMax = 1_000;
 
 type HistoryPorts = Pick<Ports, "compression" | "disk" | "logger">;
-
-const encoder = new TextEncoder();
 
 /**
  * Reads the ids of the recent broker starts on this data directory, one `Generation` per start.
@@ -59,7 +57,7 @@ export async function writeGenerations(
     await replaceFile(
       ports.disk,
       generationHistoryFile,
-      encoder.encode(textOf(directoryId, generations, ports.compression)),
+      encodeUtf8(textOf(directoryId, generations, ports.compression)),
       false,
     );
   } catch (error) {

@@ -1,14 +1,12 @@
 // Reads and writes `partition.metadata`, Kafka's file with extra lines. A log's first sync writes it,
 // and a directory without it is incomplete.
 
-import { CorruptionError, type PartitionId } from "@varve/model";
+import { CorruptionError, encodeUtf8, type PartitionId } from "@varve/model";
 import type { Disk } from "@varve/runtime";
 import { replaceFile } from "../io/files.ts";
 import { readTextFile } from "../io/text-file.ts";
 
 export const partitionMetadataFile = "partition.metadata";
-
-const encoder = new TextEncoder();
 
 /**
  * Writes a log's partition.metadata, which is durable once the caller has synced the directory.
@@ -29,7 +27,7 @@ export async function writePartitionMetadata(
     ...(topicName === undefined ? [] : [`topic_name: ${topicName}`]),
     `created_lsn: ${incarnation}`,
   ];
-  await replaceFile(disk, `${directory}/${partitionMetadataFile}`, encoder.encode(lines.join("\n")), true);
+  await replaceFile(disk, `${directory}/${partitionMetadataFile}`, encodeUtf8(lines.join("\n")), true);
 }
 
 /**

@@ -1,17 +1,15 @@
 // Reads and atomically replaces small text files. A crash leaves either the old or the new content.
 
+import { decodeUtf8, encodeUtf8, withoutBom } from "@varve/model";
 import type { Disk } from "@varve/runtime";
 import { readSmallFile, replaceFile } from "./files.ts";
 
 /** The largest text file that is read. It is enough for a checkpoint of about 300,000 partitions. */
 export const textFileBytesMax = 33_554_432;
 
-const decoder = new TextDecoder();
-const encoder = new TextEncoder();
-
 /** Creates or replaces a text file, durably. Calls for the same path must not overlap. */
 export async function replaceTextFile(disk: Disk, path: string, text: string): Promise<void> {
-  await replaceFile(disk, path, encoder.encode(text), true);
+  await replaceFile(disk, path, encodeUtf8(text), true);
   await disk.syncDirectory(path.includes("/") ? path.slice(0, path.lastIndexOf("/")) : "");
 }
 
@@ -21,5 +19,5 @@ export async function replaceTextFile(disk: Disk, path: string, text: string): P
  */
 export async function readTextFile(disk: Disk, path: string): Promise<string | undefined> {
   const bytes = await readSmallFile(disk, path, textFileBytesMax);
-  return bytes === undefined ? undefined : decoder.decode(bytes);
+  return bytes === undefined ? undefined : withoutBom(decodeUtf8(bytes));
 }

@@ -1,7 +1,7 @@
 // The leader epoch cache and its checkpoint file, in Kafka's format. Epochs and offsets strictly
 // increase.
 
-import { countWhile, type Offset } from "@varve/model";
+import { countWhile, decodeUtf8, encodeUtf8, type Offset } from "@varve/model";
 import type { EpochEnd } from "../log.ts";
 import type { EpochStart } from "../log-tiering.ts";
 
@@ -117,7 +117,7 @@ export class EpochCache {
 /** Encodes the leader epoch checkpoint: a version, a count, then one `epoch startOffset` per line. */
 export function encodeEpochs(entries: readonly EpochStart[]): Uint8Array {
   const lines = entries.map(({ epoch, startOffset }) => `${epoch} ${startOffset}\n`);
-  return new TextEncoder().encode(`${version}\n${entries.length}\n${lines.join("")}`);
+  return encodeUtf8(`${version}\n${entries.length}\n${lines.join("")}`);
 }
 
 /**
@@ -125,7 +125,7 @@ export function encodeEpochs(entries: readonly EpochStart[]): Uint8Array {
  * @returns undefined if the file is malformed or its entries do not increase.
  */
 export function decodeEpochs(bytes: Uint8Array): readonly EpochStart[] | undefined {
-  const lines = new TextDecoder().decode(bytes).split("\n");
+  const lines = decodeUtf8(bytes).split("\n");
   if (lines[0] !== String(version) || lines.at(-1) !== "" || lines[1] !== String(lines.length - 3)) return undefined;
   const entries: EpochStart[] = [];
   for (const line of lines.slice(2, -1)) {

@@ -4,6 +4,8 @@ import {
   ByteReader,
   ByteWriter,
   type Compression,
+  decodeUtf8,
+  encodeUtf8,
   type Growth,
   type Offset,
   readUint32,
@@ -41,7 +43,7 @@ export class EnvelopeWriter extends ByteWriter {
   }
 
   text(text: string): void {
-    this.bytes(new TextEncoder().encode(text));
+    this.bytes(encodeUtf8(text));
   }
 
   array<Item>(items: readonly Item[], write: (item: Item) => void): void {
@@ -100,7 +102,7 @@ export class EnvelopeReader extends ByteReader {
   }
 
   text(): string {
-    return new TextDecoder().decode(this.bytes());
+    return decodeUtf8(this.bytes());
   }
 
   array<Item>(read: () => Item): Item[] {

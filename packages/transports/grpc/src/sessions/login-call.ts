@@ -1,6 +1,6 @@
 // Client side of the Login stream: runs one SASL exchange and returns the broker's session token.
 
-import { ClusterError, toFailure } from "@varve/model";
+import { ClusterError, toFailure, toHex } from "@varve/model";
 import { securityMethods } from "@varve/proto";
 import type { Clock, Entropy, Hashing, MessageConnection, OutgoingStream } from "@varve/runtime";
 import { type Credentials, type SaslClient, saslClient } from "@varve/security";
@@ -76,7 +76,7 @@ export function callLogin(
 
     async function start(): Promise<void> {
       const credentials = await options.credentials();
-      const nonce = Array.from(entropy.bytes(nonceBytes), (byte) => byte.toString(16).padStart(2, "0")).join("");
+      const nonce = toHex(entropy.bytes(nonceBytes));
       const exchange = saslClient(hashing, credentials, nonce);
       const first = await exchange.next();
       if (isSettled) return;

@@ -1,7 +1,7 @@
 // Zero-copy reader of the protobuf wire format (protobuf.dev/programming-guides/encoding). Every
 // length is checked against the remaining bytes.
 
-import { ClusterError, type TopicId, type TopicIds } from "@varve/model";
+import { ClusterError, decodeUtf8, type TopicId, type TopicIds } from "@varve/model";
 
 /** Maximum nesting depth of unknown groups. */
 const groupDepthMax = 32;
@@ -17,8 +17,6 @@ const wireLength = 2;
 const wireGroup = 3;
 const wireGroupEnd = 4;
 const wireFixed32 = 5;
-
-const utf8 = new TextDecoder();
 
 /**
  * Reads protobuf fields. On malformed input, every method throws `ClusterError` INVALID_REQUEST with the byte
@@ -105,7 +103,7 @@ export class WireReader {
 
   /** Reads a string field. Ill-formed UTF-8 becomes U+FFFD. */
   text(): string {
-    return utf8.decode(this.bytes());
+    return decodeUtf8(this.bytes());
   }
 
   /**

@@ -1,7 +1,7 @@
 // Prepares a connection for requests: TCP, TLS, version negotiation and the SASL login.
 
 import type { SourceAccess, SourceLogin, SourceTokenLogin } from "@varve/api";
-import { ClusterError, type Compression, errorName } from "@varve/model";
+import { ClusterError, type Compression, decodeUtf8, errorName } from "@varve/model";
 import type { Clock, Entropy, Hashing, TcpNetwork } from "@varve/runtime";
 import { saslClient } from "@varve/security";
 import * as schemas from "../schemas/index.ts";
@@ -107,7 +107,7 @@ async function logIn(
     const response = await connection.call(SaslAuthenticate, { authBytes: next.value }, options);
     // A broker rejects a token with a challenge that holds the cause (RFC 7628, section 3.2.2).
     if (credentials.mechanism === "OAUTHBEARER" && (response.errorCode !== 0 || response.authBytes.length > 0)) {
-      const cause = response.errorMessage || new TextDecoder().decode(response.authBytes);
+      const cause = response.errorMessage || decodeUtf8(response.authBytes);
       const shown = cause.replaceAll(credentials.token, "TOKEN").slice(0, 200) || errorName(response.errorCode);
       throw rejected(`check the token's issuer, audience and scope, and the extensions (${shown})`);
     }

@@ -1,6 +1,6 @@
 // Maps the principals of the source's ACLs to Varve's users.
 
-import { type PrincipalMap, principalOf, userNameProblem, userOf } from "@varve/model";
+import { decodeUtf8, fromHex, type PrincipalMap, principalOf, userNameProblem, userOf } from "@varve/model";
 
 export interface MappedPrincipals {
   /** For each principal of the mirror's source cluster, the local users that get its ACLs. */
@@ -57,6 +57,5 @@ function byCommonName(principal: string): string {
 
 /** Decodes escaped UTF-8 bytes, such as `\C3\A9`. */
 function decodeHex(escapes: string): string {
-  const pairs = escapes.slice(1).split("\\");
-  return new TextDecoder().decode(Uint8Array.from(pairs, (pair) => Number.parseInt(pair, 16)));
+  return decodeUtf8(fromHex(escapes.replaceAll("\\", "")));
 }

@@ -8,7 +8,7 @@ import {
   schemaFormats,
   type VersionedSchema,
 } from "@varve/api";
-import { ClusterError, parseJsonObject } from "@varve/model";
+import { ClusterError, decodeUtf8, parseJsonObject, withoutBom } from "@varve/model";
 
 /** The limit on the total size of the records whose schemas are held. */
 const bytesMax = 268_435_456;
@@ -16,7 +16,6 @@ const bytesMax = 268_435_456;
 const idMax = 2_147_483_647;
 /** Matches a subject in a context other than the default one. */
 const contextPrefix = /^:\.[^:]+:/;
-const decoder = new TextDecoder();
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -134,5 +133,5 @@ function keyOf({ subject, version }: SubjectVersion): string {
 }
 
 function parseObject(bytes: Uint8Array | null): Json {
-  return (bytes && parseJsonObject(decoder.decode(bytes))) ?? {};
+  return (bytes && parseJsonObject(withoutBom(decodeUtf8(bytes)))) ?? {};
 }

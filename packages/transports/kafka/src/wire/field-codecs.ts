@@ -1,6 +1,6 @@
 // Codecs for primitives and arrays, in the classic and the flexible encoding.
 
-import { type Steps, type TopicId, TopicIds } from "@varve/model";
+import { decodeUtf8, encodeUtf8, type Steps, type TopicId, TopicIds } from "@varve/model";
 import { byteLengthOf } from "@varve/runtime";
 import type { StepCounter } from "../steps.ts";
 import { ProtocolError } from "./protocol-error.ts";
@@ -36,8 +36,6 @@ const hashedStringBytesMax = 16_000;
 /** Up to this length, a loop converts ASCII faster than a call into the runtime does. */
 const shortStringLengthMax = 64;
 const topicIds = new TopicIds();
-const encoder = new TextEncoder();
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 export function primitiveCodec(type: keyof Primitives, encoding: Encoding): Codec {
   switch (type) {
@@ -109,7 +107,7 @@ export function stringCodec(encoding: Encoding): Codec<string | null> {
       if (length > stringBytesMax) throw reader.error(`a string has ${length} bytes`);
       if (length > hashedStringBytesMax) reader.charge(length >> 2);
       if (length === last.length && reader.skipAscii(last)) return last;
-      const text = decoder.decode(reader.view(length));
+      const text = decodeUtf8(reader.view(length));
       if (length <= shortStringLengthMax) last = text;
       return text;
     },
@@ -119,7 +117,7 @@ export function stringCodec(encoding: Encoding): Codec<string | null> {
         for (let at = 0; at < text.length; at += 1) writer.int8(text.charCodeAt(at));
         return;
       }
-      const bytes = encoder.encode(text);
+      const bytes = encodeUtf8(text);
       if (bytes.length > stringBytesMax) throw new ProtocolError(`cannot encode a string of ${bytes.length} bytes`);
       writePrefix(writer, bytes.length);
       writer.raw(bytes);

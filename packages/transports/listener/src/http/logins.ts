@@ -1,5 +1,6 @@
 // Logs a request in by its Authorization header, and remembers the result for its connection.
 
+import { decodeUtf8, fromBase64 } from "@varve/model";
 import type { Session } from "@varve/security";
 import type { Connection, Credentials } from "../contract.ts";
 import { passwordOrToken } from "../credentials.ts";
@@ -36,7 +37,7 @@ function credentialsOf(header: string): Credentials {
 
 function decodeBase64(text: string): string {
   try {
-    return new TextDecoder().decode(Uint8Array.from(atob(text), (character) => character.charCodeAt(0)));
+    return decodeUtf8(fromBase64(text));
   } catch {
     throw new RestError(401, "The Basic credentials are not base64.");
   }

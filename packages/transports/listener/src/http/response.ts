@@ -1,5 +1,6 @@
 // Encodes an HTTP/1.1 response.
 
+import { encodeUtf8 } from "@varve/model";
 import type { HttpResponse } from "./contract.ts";
 import { httpIdleMsMax } from "./limits.ts";
 
@@ -25,7 +26,6 @@ const reasons: Readonly<Record<number, string>> = {
   503: "Service Unavailable",
   505: "HTTP Version Not Supported",
 };
-const encoder = new TextEncoder();
 const keepAlive = `connection: keep-alive\r\nkeep-alive: timeout=${httpIdleMsMax / 1000}\r\n`;
 /**
  * Matches the characters that a response header must not have. A line break in a value would let its source forge
@@ -33,7 +33,7 @@ const keepAlive = `connection: keep-alive\r\nkeep-alive: timeout=${httpIdleMsMax
  */
 const unsafeCharacters = /[^\t -~]/g;
 
-export const continueResponse: Uint8Array = encoder.encode("HTTP/1.1 100 Continue\r\n\r\n");
+export const continueResponse: Uint8Array = encodeUtf8("HTTP/1.1 100 Continue\r\n\r\n");
 
 /**
  * Encodes an HTTP response.
@@ -43,11 +43,11 @@ export function encodeResponse(
   { status, headers = {}, body = "" }: HttpResponse,
   { isHead, keepsAlive }: { readonly isHead: boolean; readonly keepsAlive: boolean },
 ): Uint8Array[] {
-  const content = typeof body === "string" ? encoder.encode(body) : body;
+  const content = typeof body === "string" ? encodeUtf8(body) : body;
   const hasContent = status !== 204 && status !== 304;
   let head = `HTTP/1.1 ${status} ${reasons[status] ?? ""}\r\n`;
   for (const [name, value] of Object.entries(headers)) head += `${name}: ${value.replace(unsafeCharacters, "?")}\r\n`;
   if (hasContent) head += `content-length: ${content.length}\r\n`;
-  const first = encoder.encode(`${head}${keepsAlive ? keepAlive : "connection: close\r\n"}\r\n`);
+  const first = encodeUtf8(`${head}${keepsAlive ? keepAlive : "connection: close\r\n"}\r\n`);
   return isHead || !hasContent || content.length === 0 ? [first] : [first, content];
 }

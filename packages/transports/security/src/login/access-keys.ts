@@ -1,9 +1,8 @@
 // Generates access keys, and verifies the signatures of AWS Signature Version 4.
 
-import { type AccessKey, ClusterError, toBase64 } from "@varve/model";
+import { type AccessKey, ClusterError, encodeUtf8, fromHex, toBase64 } from "@varve/model";
 import type { Entropy, Hashing } from "@varve/runtime";
 import type { RequestSignature } from "../gatekeeper.ts";
-import { toUtf8 } from "./encoding.ts";
 import type { Identity } from "./exchange.ts";
 import type { UserDirectory } from "./user-directory.ts";
 
@@ -23,7 +22,7 @@ const signatureLayout = /^[0-9a-f]{64}$/;
 export function generateAccessKey(hashing: Hashing, entropy: Entropy): NewAccessKey {
   const id = `VK${Array.from(entropy.bytes(18), (byte) => base32[byte % base32.length]).join("")}`;
   const secret = toBase64(entropy.bytes(secretBytes));
-  return { id, secret, secretHash: hashing.hash("sha256", toUtf8(`AWS4${secret}`)) };
+  return { id, secret, secretHash: hashing.hash("sha256", encodeUtf8(`AWS4${secret}`)) };
 }
 
 export class SignatureChecker {
@@ -49,16 +48,15 @@ export class SignatureChecker {
     const { user, key } = found;
     const cached = this.#signingKeys.get(key);
     const signingKey = cached?.scope === scope ? cached : { scope, bytes: this.#derive(key, scope) };
-    const expected = this.#hashing.hmac("sha256", signingKey.bytes, toUtf8(stringToSign));
-    const given = expected.map((_, at) => Number.parseInt(signature.slice(2 * at, 2 * at + 2), 16));
-    if (!this.#hashing.equal(expected, given))
+    const expected = this.#hashing.hmac("sha256", signingKey.bytes, encodeUtf8(stringToSign));
+    if (!this.#hashing.equal(expected, fromHex(signature)))
       return failure("wrong-signature", "the signature does not match the request; check the secret access key");
     if (signingKey !== cached) this.#signingKeys.set(key, signingKey);
     return { user: user.name, mechanism: "access-key", userId: user.userId, accessKeyId };
   }
 
   #derive({ secretHash }: AccessKey, scope: string): Uint8Array {
-    return scope.split("/").reduce((key, part) => this.#hashing.hmac("sha256", key, toUtf8(part)), secretHash);
+    return scope.split("/").reduce((key, part) => this.#hashing.hmac("sha256", key, encodeUtf8(part)), secretHash);
   }
 }
 

@@ -15,7 +15,7 @@ import type { AuditLog } from "../audit-log.ts";
 import type { ClientConnection, RequestSignature } from "../gatekeeper.ts";
 import { failedLoginDelayMs, loginMessageBytesMax, verifiedTokenMs } from "../limits.ts";
 import { SignatureChecker } from "./access-keys.ts";
-import { fromBase64, fromSaslName, fromUtf8, loginFailure } from "./encoding.ts";
+import { fromSaslName, fromUtf8, loginFailure, parseBase64 } from "./encoding.ts";
 import type { Attempt, Identity, ServerExchange, Verified, VerifyToken } from "./exchange.ts";
 import { FailureThrottle } from "./failure-throttle.ts";
 import { PasswordChecker } from "./password-checker.ts";
@@ -95,7 +95,7 @@ export class Authenticator {
     return this.#audited(connection, mechanism, attempt, async () => {
       requireSmall(authorization.length);
       if (mechanism === "OAUTHBEARER") return this.#verifyToken(attempt, value);
-      const [, user, password] = /^([^:]+):(.+)$/s.exec(fromUtf8(fromBase64(value))) ?? [];
+      const [, user, password] = /^([^:]+):(.+)$/s.exec(fromUtf8(parseBase64(value))) ?? [];
       if (user === undefined) throw loginFailure("Basic credentials have the form user:password");
       return this.#passwords.check(attempt, user, password!);
     });

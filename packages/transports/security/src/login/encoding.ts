@@ -1,13 +1,9 @@
 // UTF-8 and base64 for login messages. Decoding is strict.
 
-import { ClusterError, exactTextOf } from "@varve/model";
+import { ClusterError, exactTextOf, fromBase64 } from "@varve/model";
 
 export function loginFailure(message: string): ClusterError {
   return new ClusterError("SASL_AUTHENTICATION_FAILED", message);
-}
-
-export function toUtf8(text: string): Uint8Array {
-  return new TextEncoder().encode(text);
 }
 
 /**
@@ -24,10 +20,10 @@ export function fromUtf8(bytes: Uint8Array): string {
  * Decodes base64 in a login message.
  * @throws {ClusterError} SASL_AUTHENTICATION_FAILED
  */
-export function fromBase64(text: string): Uint8Array {
+export function parseBase64(text: string): Uint8Array {
   if (text.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(text))
     throw loginFailure("a login message is not valid base64");
-  return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
+  return fromBase64(text);
 }
 
 /** Escapes a user name for a GS2 header or a SCRAM message (RFC 5802, 5.1). */

@@ -1,9 +1,8 @@
 // Checks plain passwords against the stored SCRAM keys.
 
-import { ClusterError, isProtocolName, toBase64 } from "@varve/model";
+import { ClusterError, encodeUtf8, isProtocolName, toBase64 } from "@varve/model";
 import { type Clock, type Hashing, turn } from "@varve/runtime";
 import { knownWrongPasswordsMax, smallLoginBytesMax, waitingGatewayLoginsMax, waitingPasswordsMax } from "../limits.ts";
-import { toUtf8 } from "./encoding.ts";
 import type { Attempt, Identity, Verified } from "./exchange.ts";
 import { FairQueue } from "./fair-queue.ts";
 import { credentialOfSaltedPassword, saltPassword } from "./scram-keys.ts";
@@ -95,7 +94,7 @@ export class PasswordChecker {
   #fingerprintOf({ protocol, host }: Attempt, user: string, password: string): string | undefined {
     if (!isProtocolName(protocol)) return undefined;
     const text = JSON.stringify([host, user, this.#directory.passwordVersion(user, undefined), password]);
-    return toBase64(this.#hashing.hmac("sha256", toUtf8(this.#directory.clusterSecret), toUtf8(text)));
+    return toBase64(this.#hashing.hmac("sha256", encodeUtf8(this.#directory.clusterSecret), encodeUtf8(text)));
   }
 
   #rememberWrong(fingerprint: string | undefined): ClusterError {
@@ -114,7 +113,7 @@ export class PasswordChecker {
    */
   async #matches(stored: StoredCredential, password: string): Promise<boolean> {
     const hashing = this.#hashing;
-    const digest = toBase64(hashing.hmac("sha256", stored.serverKey, toUtf8(password)));
+    const digest = toBase64(hashing.hmac("sha256", stored.serverKey, encodeUtf8(password)));
     if (this.#known.get(stored.storedKey) === digest) return true;
     const { storedKey } = credentialOfSaltedPassword(hashing, stored, await saltPassword(hashing, stored, password));
     if (!hashing.equal(storedKey, stored.storedKey)) return false;

@@ -1,8 +1,13 @@
 // SCRAM's key derivation (RFC 5802, 3). As in Kafka, a password is hashed without SASLprep.
 
-import { type ScramCredential, type ScramMechanism, scramIterationsMax, scramMechanisms } from "@varve/model";
+import {
+  encodeUtf8,
+  type ScramCredential,
+  type ScramMechanism,
+  scramIterationsMax,
+  scramMechanisms,
+} from "@varve/model";
 import type { Entropy, Hashing, HashName } from "@varve/runtime";
-import { toUtf8 } from "./encoding.ts";
 
 export const saltBytes = 24;
 
@@ -17,11 +22,11 @@ export function saltPassword(
   { mechanism, salt, iterations }: ScramParameters,
   password: string,
 ): Promise<Uint8Array> {
-  return hashing.pbkdf2(hashOf(mechanism), toUtf8(password), salt, iterations);
+  return hashing.pbkdf2(hashOf(mechanism), encodeUtf8(password), salt, iterations);
 }
 
 export function clientKeyOf(hashing: Hashing, mechanism: ScramMechanism, saltedPassword: Uint8Array): Uint8Array {
-  return hashing.hmac(hashOf(mechanism), saltedPassword, toUtf8("Client Key"));
+  return hashing.hmac(hashOf(mechanism), saltedPassword, encodeUtf8("Client Key"));
 }
 
 export function credentialOfSaltedPassword(
@@ -35,7 +40,7 @@ export function credentialOfSaltedPassword(
     salt,
     iterations,
     storedKey,
-    serverKey: hashing.hmac(hashOf(mechanism), saltedPassword, toUtf8("Server Key")),
+    serverKey: hashing.hmac(hashOf(mechanism), saltedPassword, encodeUtf8("Server Key")),
   };
 }
 

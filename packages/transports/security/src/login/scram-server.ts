@@ -1,8 +1,8 @@
 // The server's side of SCRAM (RFC 5802), without channel binding.
 
-import { type ScramMechanism, toBase64 } from "@varve/model";
+import { encodeUtf8, type ScramMechanism, toBase64 } from "@varve/model";
 import type { Hashing } from "@varve/runtime";
-import { fromBase64, fromSaslName, fromUtf8, loginFailure, toUtf8 } from "./encoding.ts";
+import { fromSaslName, fromUtf8, loginFailure, parseBase64 } from "./encoding.ts";
 import type { Attempt, ServerExchange } from "./exchange.ts";
 import { hashOf, xor } from "./scram-keys.ts";
 import { type UserDirectory, wrongPassword } from "./user-directory.ts";
@@ -34,14 +34,14 @@ export async function* scramServer(
   const fullNonce = clientNonce + nonce;
   const challenge = `r=${fullNonce},s=${toBase64(salt)},i=${iterations}`;
 
-  const [, final, binding, echoedNonce, proofText] = clientFinal.exec(fromUtf8(yield toUtf8(challenge))) ?? [];
+  const [, final, binding, echoedNonce, proofText] = clientFinal.exec(fromUtf8(yield encodeUtf8(challenge))) ?? [];
   if (final === undefined) throw loginFailure("the final SCRAM message is malformed");
   // librdkafka before 2.6.1 repeats its own nonce in front of the full one.
   const isFresh = echoedNonce === fullNonce || echoedNonce === clientNonce + fullNonce;
-  if (!isFresh || binding !== toBase64(toUtf8(header)))
+  if (!isFresh || binding !== toBase64(encodeUtf8(header)))
     throw loginFailure("the final SCRAM message does not match the first");
-  const proof = fromBase64(proofText!);
-  const signed = toUtf8(`${first},${challenge},${final}`);
+  const proof = parseBase64(proofText!);
+  const signed = encodeUtf8(`${first},${challenge},${final}`);
   const hash = hashOf(mechanism);
   // Read again, so that a password that has changed since the challenge no longer matches.
   const { storedKey, serverKey, userId } = directory.credential(user, mechanism);
@@ -52,6 +52,6 @@ export async function* scramServer(
   });
   return {
     identity: { user, mechanism, userId, passwordVersion },
-    response: toUtf8(`v=${toBase64(hashing.hmac(hash, serverKey, signed))}`),
+    response: encodeUtf8(`v=${toBase64(hashing.hmac(hash, serverKey, signed))}`),
   };
 }

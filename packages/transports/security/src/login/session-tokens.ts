@@ -1,10 +1,10 @@
 // Bearer tokens that carry a SASL login to a client's other gRPC streams. They are signed with a key
 // that never leaves this process, so the broker stores nothing per token.
 
-import { toBase64 } from "@varve/model";
+import { encodeJson, encodeUtf8, toBase64 } from "@varve/model";
 import type { Clock, Entropy, Hashing } from "@varve/runtime";
 import { sessionTokenMs } from "../limits.ts";
-import { fromBase64, fromUtf8, loginFailure, toUtf8 } from "./encoding.ts";
+import { fromUtf8, loginFailure, parseBase64 } from "./encoding.ts";
 import type { Identity } from "./exchange.ts";
 
 /** The prefix of Varve's session tokens, with which no JWT starts. */
@@ -26,7 +26,7 @@ export class SessionTokens {
 
   issue(identity: Identity): string {
     const claims: Claims = { identity, validUntilMs: Math.floor(this.#ports.clock.monotonicMs()) + sessionTokenMs };
-    const payload = toBase64(toUtf8(JSON.stringify(claims)));
+    const payload = toBase64(encodeJson(claims));
     return `${sessionTokenPrefix}${payload}.${this.#sign(payload)}`;
   }
 
@@ -37,8 +37,8 @@ export class SessionTokens {
   verify(token: string): Identity {
     const { clock, hashing } = this.#ports;
     const [payload = "", signature = ""] = token.slice(sessionTokenPrefix.length).split(".", 2);
-    if (hashing.equal(toUtf8(signature), toUtf8(this.#sign(payload)))) {
-      const { identity, validUntilMs } = JSON.parse(fromUtf8(fromBase64(payload))) as Claims;
+    if (hashing.equal(encodeUtf8(signature), encodeUtf8(this.#sign(payload)))) {
+      const { identity, validUntilMs } = JSON.parse(fromUtf8(parseBase64(payload))) as Claims;
       if (clock.monotonicMs() < validUntilMs) return identity;
     }
     throw loginFailure("the session token has expired or is from another broker process; log in again");
@@ -46,6 +46,6 @@ export class SessionTokens {
 
   #sign(payload: string): string {
     this.#key ??= this.#ports.entropy.bytes(32);
-    return toBase64(this.#ports.hashing.hmac("sha256", this.#key, toUtf8(payload)));
+    return toBase64(this.#ports.hashing.hmac("sha256", this.#key, encodeUtf8(payload)));
   }
 }

@@ -3,6 +3,7 @@
 import {
   type AccessKey,
   type ClusterError,
+  encodeUtf8,
   type ScramCredential,
   type ScramMechanism,
   scramIterationsMax,
@@ -12,7 +13,7 @@ import {
   type User,
 } from "@varve/model";
 import type { Hashing } from "@varve/runtime";
-import { loginFailure, toUtf8 } from "./encoding.ts";
+import { loginFailure } from "./encoding.ts";
 import type { Identity } from "./exchange.ts";
 import { saltBytes } from "./scram-keys.ts";
 
@@ -80,7 +81,9 @@ export class UserDirectory {
     if (stored === undefined) return "";
     const version =
       this.#versions.get(stored) ??
-      toBase64(this.#hashing.hmac("sha256", toUtf8(this.clusterSecret), stored.storedKey).subarray(0, versionBytes));
+      toBase64(
+        this.#hashing.hmac("sha256", encodeUtf8(this.clusterSecret), stored.storedKey).subarray(0, versionBytes),
+      );
     this.#versions.set(stored, version);
     return version;
   }
@@ -113,7 +116,7 @@ export class UserDirectory {
 
   #decoy(name: string, mechanism: ScramMechanism): StoredCredential {
     const salt = this.#hashing
-      .hmac("sha256", toUtf8(this.clusterSecret), toUtf8(`${mechanism} ${name}`))
+      .hmac("sha256", encodeUtf8(this.clusterSecret), encodeUtf8(`${mechanism} ${name}`))
       .slice(0, saltBytes);
     const key = new Uint8Array(scramKeyBytes(mechanism));
     return { mechanism, salt, iterations: scramIterationsMax, storedKey: key, serverKey: key, userId: undefined };

@@ -1,7 +1,14 @@
 // Commits offsets, fenced by partition ownership.
 
 import type { CommitOffsetsRequest, OffsetCommit, Outcome } from "@varve/api";
-import { ClusterError, commitOffsetsMax, type Failure, offsetMetadataBytesMax, partitionKey } from "@varve/model";
+import {
+  ClusterError,
+  commitOffsetsMax,
+  encodeUtf8,
+  type Failure,
+  offsetMetadataBytesMax,
+  partitionKey,
+} from "@varve/model";
 import type { Decision } from "../../shard/index.ts";
 import type { OffsetRecord, StoredOffset } from "../records/record.ts";
 import { type Group, type Groups, groupOfMember, groupOrNew, offsetKey, requireNoMembers } from "../state.ts";
@@ -10,8 +17,6 @@ import { outsideCommitter } from "./group-client.ts";
 import { redriveEndsOf } from "./redrive-ends.ts";
 
 export type CommitDecision = Decision<OffsetRecord, Outcome<void>[]>;
-
-const encoder = new TextEncoder();
 
 export function commitOffsets(groups: Groups, request: CommitOffsetsRequest, context: DecisionContext): CommitDecision {
   const { groupId, member, offsets, sequence } = request;
@@ -94,7 +99,7 @@ export function checkCommit(
     return { code: "UNKNOWN_TOPIC_OR_PARTITION", message: `topic ${topic.name} has no partition ${id.partition}` };
   }
   const name = `${topic.name}-${id.partition}`;
-  if (metadata !== "" && encoder.encode(metadata).length > offsetMetadataBytesMax) {
+  if (metadata !== "" && encodeUtf8(metadata).length > offsetMetadataBytesMax) {
     return {
       code: "OFFSET_METADATA_TOO_LARGE",
       message: `${name}: the metadata exceeds ${offsetMetadataBytesMax} bytes`,

@@ -2,7 +2,7 @@
 // duplicates, and what a leader's write says of its jobs.
 
 import type { JobChange, JobClaim, JobClaims } from "@varve/api";
-import { appendJobLog, type Offset } from "@varve/model";
+import { appendJobLog, decodeUtf8, encodeUtf8, type Offset } from "@varve/model";
 import type { Decision } from "../../shard/index.ts";
 import type { Note, PartitionKey, QueueRecord } from "../coordinator/records.ts";
 import type { ShardState } from "../coordinator/state.ts";
@@ -15,9 +15,6 @@ import type { LedgerRecord } from "./ledger-state.ts";
 import { sendTimeSlackMs } from "./limits.ts";
 import type { SendTimes } from "./send-times.ts";
 import { liveJobsWithId, settingsOf, storedHead } from "./stored-queue.ts";
-
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();
 
 /**
  * Decides which of a leader's newly read jobs duplicate an earlier job with the same id, and registers
@@ -150,8 +147,8 @@ export function changeJobs(
     const { offset, ending, deliveryCount, cause, result, progress, log } = change;
     if (log !== undefined && hasCapacity) {
       const stored = edit.storedNote("log", offset);
-      const text = appendJobLog(stored === undefined ? "" : decoder.decode(stored.bytes), log);
-      edit.putNote("log", offset, { format: "bytes", timeMs: nowMs, bytes: encoder.encode(text) });
+      const text = appendJobLog(stored === undefined ? "" : decodeUtf8(stored.bytes), log);
+      edit.putNote("log", offset, { format: "bytes", timeMs: nowMs, bytes: encodeUtf8(text) });
     }
     // The copies keep a note from pinning the buffer of a whole request.
     if (progress.length > 0 && hasCapacity) {
@@ -172,7 +169,7 @@ export function changeJobs(
       ? { format: kept.format, timeMs: nowMs, bytes: new Uint8Array(kept.bytes) }
       : cause === ""
         ? undefined
-        : { format: "error", timeMs: nowMs, bytes: encoder.encode(cause) };
+        : { format: "error", timeMs: nowMs, bytes: encodeUtf8(cause) };
     if (note !== undefined && hasCapacity) edit.putNote("outcome", offset, note);
     else edit.deleteNote("outcome", offset);
   }

@@ -3,7 +3,7 @@
 
 import type { JobAdmission, JobDescription, JobIdHash, JobPosition, JobResult } from "@varve/api";
 import type { MetadataImage } from "@varve/metadata";
-import type { Offset } from "@varve/model";
+import { decodeUtf8, encodeUtf8, type Offset } from "@varve/model";
 import type { PartitionKey } from "../coordinator/records.ts";
 import type { ShardState } from "../coordinator/state.ts";
 import { hashText } from "../partition/hash.ts";
@@ -15,8 +15,6 @@ import { entryAt, type LedgerPartition, type Located } from "./ledger-state.ts";
 import { endingKeptMsMin } from "./limits.ts";
 import { isUnregistered, liveJobsWithId, settingsOf, storedHead } from "./stored-queue.ts";
 
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();
 const noBytes = new Uint8Array(0);
 /** The most links from a replaced job to its replacement that one lookup follows. The client follows the rest. */
 const hopsMax = 64;
@@ -42,7 +40,7 @@ export const loadingJob: JobDescription = { ...unknownJob };
 
 const deletedResult: JobResult = {
   format: "error",
-  bytes: encoder.encode("it was deleted, after share.result.retention.ms or because the coordinator was full"),
+  bytes: encodeUtf8("it was deleted, after share.result.retention.ms or because the coordinator was full"),
 };
 
 /**
@@ -128,7 +126,7 @@ export class LedgerView {
     const redrive = entry?.ending === "deadLettered" ? this.#next(partition!, entry) : undefined;
     if (redrive !== undefined && jobId === "" && redrive.offset > position.offset)
       return this.at({ ...position, offset: redrive.offset as Offset }, "");
-    const isOtherJob = jobId !== "" && (entry === undefined || !isSameId(entry, this.#hash(encoder.encode(jobId))));
+    const isOtherJob = jobId !== "" && (entry === undefined || !isSameId(entry, this.#hash(encodeUtf8(jobId))));
     const progress = isOtherJob ? undefined : partition?.progress.get(position.offset);
     const known = {
       ...unknownJob,
@@ -156,7 +154,7 @@ export class LedgerView {
       state: ending,
       deliveryCount: entry.deliveryCount,
       endTimeMs: entry.endedMs,
-      cause: ending === "accepted" || outcome === undefined ? "" : decoder.decode(outcome.bytes),
+      cause: ending === "accepted" || outcome === undefined ? "" : decodeUtf8(outcome.bytes),
       keepsResult,
       result: !entry.hasResult ? undefined : outcome ? { format: outcome.format, bytes: outcome.bytes } : deletedResult,
       original: original && this.#positionOf(original.partition.key, original.entry.offset),
@@ -177,7 +175,7 @@ export class LedgerView {
 
   logAt(position: JobPosition): string | undefined {
     const note = this.#partitionOf(position)?.log.get(position.offset);
-    return note && decoder.decode(note.bytes);
+    return note && decodeUtf8(note.bytes);
   }
 
   /**
@@ -189,7 +187,7 @@ export class LedgerView {
     jobId: string,
     sent?: SentRecord,
   ): { readonly position: JobPosition; readonly isRedriven: boolean } | undefined {
-    const sameId = liveJobsWithId(this.#state, this.#groupId, this.#hash(encoder.encode(jobId)));
+    const sameId = liveJobsWithId(this.#state, this.#groupId, this.#hash(encodeUtf8(jobId)));
     const candidate = latest(sent === undefined ? sameId : this.#standIns(sameId, sent));
     return (
       candidate && {

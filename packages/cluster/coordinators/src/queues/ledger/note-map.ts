@@ -1,5 +1,6 @@
 // One kind of notes (results, progress or logs) of one queue partition, which can spill to scratch pages.
 
+import { decodeUtf8 } from "@varve/model";
 import type { Note } from "../coordinator/records.ts";
 import { bytesOfNumbers, numbersIn } from "../spill/codecs.ts";
 import { PageTree } from "../spill/page-tree.ts";
@@ -27,7 +28,7 @@ type Header = [timeMs: number, slot: number, length: number, bodyAt: number];
 const headerBytes = 32;
 /** A larger note gets pages of its own, since it would take hundreds of entries in a tree. */
 const inlineBytesMax = 768;
-const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
+const encoder = new TextEncoder();
 /** The buffer in which each note is encoded. Allocating one would cost more than storing a small note. */
 let output = new Uint8Array(1_024);
 
@@ -107,7 +108,7 @@ export class NoteMap implements SpillCodec<HeldNote> {
 
   decode(encoded: Uint8Array, _offset: number, pages: ScratchPages): HeldNote {
     const [timeMs, slot, length, bodyAt] = numbersIn(encoded.subarray(0, headerBytes)) as Header;
-    const format = decoder.decode(encoded.subarray(headerBytes, bodyAt)) as Note["format"];
+    const format = decodeUtf8(encoded.subarray(headerBytes, bodyAt)) as Note["format"];
     const body = encoded.subarray(bodyAt);
     const ownSlot = slot < 0 ? undefined : slot;
     if (length <= inlineBytesMax) return { format, timeMs, bytes: body, slot: ownSlot };

@@ -2,7 +2,7 @@
 // Layout: docs/formats/queue-state.md.
 
 import type { JobState, QueueStateBlock } from "@varve/api";
-import type { Revocation } from "@varve/model";
+import { decodeUtf8, encodeUtf8, type Revocation } from "@varve/model";
 import { decoding, writer } from "./block-bytes.ts";
 import type { LetterTarget } from "./dead-letter.ts";
 import type { JobFailure } from "./job-failures.ts";
@@ -94,8 +94,6 @@ const acceptedMark = 96;
 const heldMark = 128;
 const targetMark = 32;
 
-const encoder = new TextEncoder();
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const noBytes = new Uint8Array(0);
 
 /**
@@ -158,7 +156,7 @@ function writeFailure({ cause, target }: JobFailure): void {
     writer.int32(target.partition);
     writer.float64(target.searchFrom);
   }
-  const bytes = encoder.encode(cause);
+  const bytes = encodeUtf8(cause);
   writer.int16(bytes.length);
   writer.raw(bytes);
 }
@@ -272,8 +270,7 @@ export function decodeJobs(block: QueueStateBlock): StoredJob[] {
               searchFrom: view.getFloat64(advance(8)),
             }
           : undefined;
-      const cause =
-        state === "dead" ? decoder.decode(block.bytes.subarray(advance(view.getUint16(advance(2))), at)) : "";
+      const cause = state === "dead" ? decodeUtf8(block.bytes.subarray(advance(view.getUint16(advance(2))), at)) : "";
       jobs.push({
         job: {
           offset,

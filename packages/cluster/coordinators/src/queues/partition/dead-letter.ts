@@ -1,6 +1,6 @@
 // The headers of a dead letter: the job's own, and where and why it failed.
 
-import { deadLetterHeaderPrefix, isQueueHeader, queueHeaders } from "@varve/model";
+import { deadLetterHeaderPrefix, decodeUtf8, isQueueHeader, queueHeaders } from "@varve/model";
 import type { HeaderField, LogRecord, RecordHeader } from "@varve/record";
 
 export interface DeadLetterOrigin {
@@ -41,11 +41,9 @@ export interface LetterIdentity {
   readonly timestamp: string;
 }
 
-const decoder = new TextDecoder();
-
 function letterField(headers: readonly RecordHeader[], name: string): string | undefined {
   const value = headers.findLast(({ key }) => key === deadLetterHeaderPrefix + name)?.value;
-  return value ? decoder.decode(value) : undefined;
+  return value ? decodeUtf8(value) : undefined;
 }
 
 /** How often a record has been dead-lettered since it was sent or redriven. */

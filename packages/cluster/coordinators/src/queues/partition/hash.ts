@@ -1,7 +1,7 @@
 // FNV-1a hashes of record keys and member ids. They are stored, so the function must never change.
 // The partitioner's murmur2 would not do: the keys of one partition agree in part of it.
 
-const encoder = new TextEncoder();
+import { encodeUtf8 } from "@varve/model";
 
 /**
  * The FNV-1a hash of the bytes in [from, end), as an int32. It is never 0, which stands for no key or no
@@ -16,6 +16,6 @@ export function hashBytes(bytes: Uint8Array, from = 0, end: number = bytes.lengt
 let last = { text: "", hash: hashBytes(new Uint8Array(0)) };
 
 export function hashText(text: string): number {
-  if (text !== last.text) last = { text, hash: hashBytes(encoder.encode(text)) };
+  if (text !== last.text) last = { text, hash: hashBytes(encodeUtf8(text)) };
   return last.hash;
 }

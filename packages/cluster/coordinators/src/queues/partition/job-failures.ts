@@ -1,8 +1,8 @@
 // The errors of the jobs that wait for their dead letters, within a bound on their total length.
 
-import { deadLetterCauseLengthMax, deadLetterStackLengthMax } from "@varve/model";
+import { deadLetterCauseLengthMax, deadLetterStackLengthMax, decodeJson, encodeJson } from "@varve/model";
 import { deadCauseCharactersMax, deadStackCharactersMax } from "../limits.ts";
-import { bytesOfJson, jsonIn, numberCodec } from "../spill/codecs.ts";
+import { numberCodec } from "../spill/codecs.ts";
 import type { ScratchPages } from "../spill/scratch.ts";
 import { SpillBlockMap, SpillMap } from "../spill/spill-map.ts";
 import type { LetterTarget } from "./dead-letter.ts";
@@ -27,7 +27,7 @@ interface Entry extends JobFailure {
 }
 
 export class JobFailures {
-  readonly #byOffset = new SpillMap<Entry>({ chunkBytes: 48, encode: bytesOfJson, decode: jsonIn });
+  readonly #byOffset = new SpillMap<Entry>({ chunkBytes: 48, encode: encodeJson, decode: decodeJson });
   /** The offsets by `Entry.sequence`. */
   readonly #order = new SpillBlockMap(numberCodec);
   #lastSequence = 0;

@@ -1,8 +1,8 @@
 // What only some jobs have besides their entry in the table: their own retry options, a deduplication id, or a
 // parent or children.
 
-import type { ChildFailureRule, QueueSettings } from "@varve/model";
-import { bytesOfJson, jsonIn, memberCodec, numberCodec, numbersCodec } from "../spill/codecs.ts";
+import { type ChildFailureRule, decodeJson, encodeJson, type QueueSettings } from "@varve/model";
+import { memberCodec, numberCodec, numbersCodec } from "../spill/codecs.ts";
 import type { ScratchPages } from "../spill/scratch.ts";
 import { SpillBlockMap, type SpillCodec, SpillMap } from "../spill/spill-map.ts";
 import { type Job, reopenedPriority } from "./job-rows.ts";
@@ -55,10 +55,10 @@ const rulesCodec: SpillCodec<JobRules> = {
   chunkBytes: 48,
   encode({ children, ...rest }) {
     const lists = children && { pending: [...children.pending], failed: children.failed && [...children.failed] };
-    return bytesOfJson({ ...rest, children: children && { ...children, ...lists } });
+    return encodeJson({ ...rest, children: children && { ...children, ...lists } });
   },
   decode(bytes) {
-    const rules = jsonIn<JobRules>(bytes);
+    const rules = decodeJson<JobRules>(bytes);
     if (rules.children === undefined) return rules;
     const { pending, failed } = rules.children;
     return { ...rules, children: { ...rules.children, pending: new Set(pending), failed: failed && new Set(failed) } };

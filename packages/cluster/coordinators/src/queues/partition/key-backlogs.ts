@@ -1,7 +1,8 @@
 // Keeps long lines of jobs for one record key packed, so that a paused or stuck key does not fill the queue and
 // keep it from reading the jobs of other keys.
 
-import { bytesOfJson, jsonIn, numberCodec } from "../spill/codecs.ts";
+import { decodeJson, encodeJson } from "@varve/model";
+import { numberCodec } from "../spill/codecs.ts";
 import type { ScratchPages } from "../spill/scratch.ts";
 import { SpillHeap } from "../spill/spill-heap.ts";
 import { SpillMap } from "../spill/spill-map.ts";
@@ -155,11 +156,11 @@ function blockBytesOf({ backlogs }: BackedUpKey): number {
 
 function encodeKey({ servedMs, backlogs }: BackedUpKey, pages: ScratchPages): Uint8Array | undefined {
   const encoded = backlogs.map((each) => [each.priority, each.frontOffset, each.lastBlock, each.blocks.encode(pages)]);
-  return encoded.flat().includes(undefined) ? undefined : bytesOfJson({ servedMs, backlogs: encoded });
+  return encoded.flat().includes(undefined) ? undefined : encodeJson({ servedMs, backlogs: encoded });
 }
 
 function decodeKey(bytes: Uint8Array, keyHash: number, pages: ScratchPages): BackedUpKey {
-  const { servedMs, backlogs } = jsonIn<EncodedKey>(bytes);
+  const { servedMs, backlogs } = decodeJson<EncodedKey>(bytes);
   return {
     servedMs,
     backlogs: backlogs.map(([priority, frontOffset, lastBlock, numbers]) => {

@@ -1,6 +1,6 @@
 // Decides what a record means to a group: a job that is ready, delayed or dead, and its priority and expiry.
 
-import { jobPriorityMax, queueHeaders } from "@varve/model";
+import { decodeUtf8, jobPriorityMax, queueHeaders } from "@varve/model";
 import type { RecordHeader } from "@varve/record";
 import { malformed, type RecordRules } from "./record-rules.ts";
 
@@ -59,7 +59,6 @@ export interface JobTraits {
   readonly cause: string | undefined;
 }
 
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const noTraits: JobTraits = { priority: 0, expiresMs: 0, cause: undefined };
 const quotedBytesMax = 40;
 const unixTime = /^\d{1,15}$/;
@@ -124,7 +123,7 @@ export function traitsOf(headers: readonly RecordHeader[]): JobTraits {
 function headerText(headers: readonly RecordHeader[], name: string): string | undefined {
   for (let at = headers.length - 1; at >= 0; at -= 1) {
     const { key, value } = headers[at]!;
-    if (key === name) return value === null ? "" : decoder.decode(value.subarray(0, quotedBytesMax));
+    if (key === name) return value === null ? "" : decodeUtf8(value.subarray(0, quotedBytesMax));
   }
   return undefined;
 }

@@ -3,6 +3,7 @@
 import type { JobIdHash } from "@varve/api";
 import {
   type DeduplicationMode,
+  decodeUtf8,
   deduplicationModes,
   type FlowNode,
   flowNodeLengthMax,
@@ -48,7 +49,6 @@ const names = [
   "origin",
 ] as const;
 const nameByHeader = new Map<string, (typeof names)[number]>(names.map((name) => [queueHeaders[name], name]));
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const noBytes = new Uint8Array(0);
 
 /**
@@ -110,5 +110,5 @@ export function malformed(name: string, text: string, expected: string): string 
 }
 
 function textOf(bytes: Uint8Array): string {
-  return decoder.decode(bytes.subarray(0, flowNodeLengthMax + 1));
+  return decodeUtf8(bytes.subarray(0, flowNodeLengthMax + 1));
 }

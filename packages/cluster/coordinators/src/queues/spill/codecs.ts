@@ -38,13 +38,3 @@ export const numberCodec: SpillCodec<number> = {
 
 /** For a map that is used as a set. */
 export const memberCodec: SpillCodec<true> = { chunkBytes: 0, encode: () => new Uint8Array(0), decode: () => true };
-
-const [textEncoder, textDecoder] = [new TextEncoder(), new TextDecoder()];
-
-export function bytesOfJson(value: unknown): Uint8Array {
-  return textEncoder.encode(JSON.stringify(value));
-}
-
-export function jsonIn<Value>(bytes: Uint8Array): Value {
-  return JSON.parse(textDecoder.decode(bytes));
-}

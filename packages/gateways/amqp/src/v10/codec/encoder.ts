@@ -1,6 +1,6 @@
 // Writes values of the AMQP 1.0 type system.
 
-import { joinBytes } from "@varve/model";
+import { encodeUtf8, joinBytes } from "@varve/model";
 
 /**
  * A value to encode in AMQP 1.0. A number becomes a uint, a bigint the narrowest of int, long and ulong, and bytes
@@ -45,7 +45,7 @@ export function encoded(value: Uint8Array): Field {
 
 /** Builds an AMQP array of strings. Typed clients distinguish an array from a list. */
 export function strings(values: readonly string[]): Field {
-  const items = values.map((value) => utf8.encode(value)).flatMap((bytes) => [uint32Bytes(bytes.length), bytes]);
+  const items = values.map((value) => encodeUtf8(value)).flatMap((bytes) => [uint32Bytes(bytes.length), bytes]);
   const content = joinBytes([uint32Bytes(values.length), Uint8Array.of(0xb1), ...items]);
   return encoded(joinBytes([Uint8Array.of(0xf0), uint32Bytes(content.length), content]));
 }
@@ -66,7 +66,6 @@ export function composite(code: number, fields: Field[]): Field {
   return described(code, fields);
 }
 
-const utf8 = new TextEncoder();
 const scratchBytes = 16_384;
 
 class Encoder {
@@ -88,7 +87,7 @@ class Encoder {
     if (field === undefined || field === null) return this.#u8(0x40);
     if (typeof field === "number") return field === 0 ? this.#u8(0x43) : this.#sized(0x52, 0x70, field);
     if (typeof field === "boolean") return this.#u8(field ? 0x41 : 0x42);
-    if (typeof field === "string") return this.#variable(0xa1, utf8.encode(field));
+    if (typeof field === "string") return this.#variable(0xa1, encodeUtf8(field));
     if (typeof field === "bigint") return this.#integer(field);
     if (Array.isArray(field)) return field.length === 0 ? this.#u8(0x45) : this.#compound(0xd0, field);
     if (field instanceof Uint8Array) return this.#variable(0xa0, field);
@@ -110,7 +109,7 @@ class Encoder {
       case "double":
         return this.#view.setFloat64(this.#fixed(0x82, 8), field.value);
       case "symbol":
-        return this.#variable(0xa3, utf8.encode(field.value));
+        return this.#variable(0xa3, encodeUtf8(field.value));
       case "symbols":
         return this.#symbols(field.value);
       case "map":
@@ -148,7 +147,7 @@ class Encoder {
     const start = this.#fixed(0xf0, 8);
     this.#u8(0xb3);
     for (const name of names) {
-      const bytes = utf8.encode(name);
+      const bytes = encodeUtf8(name);
       this.#reserve(4);
       this.#view.setUint32(this.#at, bytes.length);
       this.#at += 4;

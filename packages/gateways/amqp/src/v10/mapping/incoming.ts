@@ -9,7 +9,7 @@ import {
   type MessageProperties,
   parseAddress,
 } from "@varve/gateway-exchanges";
-import { exactTextOf } from "@varve/model";
+import { exactTextOf, toHex } from "@varve/model";
 import { type Entries, isKind, type Value } from "../codec/decoder.ts";
 import { codes } from "../codec/descriptors.ts";
 import { Fields } from "../codec/fields.ts";
@@ -146,5 +146,5 @@ function uuidOf(bytes: Uint8Array): string {
 
 /** Formats a binary id as hex. Only the first 1 KiB is used, which is far more than an id has. */
 export function hexOf(bytes: Uint8Array): string {
-  return Array.from(bytes.subarray(0, 1_024), (byte) => byte.toString(16).padStart(2, "0")).join("");
+  return toHex(bytes.subarray(0, 1_024));
 }

@@ -1,7 +1,7 @@
 // A message's own encoding, stored beside its body. Layout: docs/formats/amqp-messages.md.
 
 import type { Message } from "@varve/gateway-exchanges";
-import { joinBytes, readUint32 } from "@varve/model";
+import { encodeUtf8, joinBytes, readUint32 } from "@varve/model";
 import { writeUint32 } from "../codec/encoder.ts";
 import { AmqpError } from "../errors.ts";
 import { propertyFields, readSections, type Sections } from "./sections.ts";
@@ -14,8 +14,7 @@ const sectionsStart = 13;
 /** Identifies a container in 8 bytes, for the no-local filter. It is the 64-bit FNV-1a hash of the id. */
 export function originOf(containerId: string): Uint8Array {
   let hash = 0xcbf29ce484222325n;
-  for (const byte of new TextEncoder().encode(containerId))
-    hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
+  for (const byte of encodeUtf8(containerId)) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
   const origin = new Uint8Array(8);
   new DataView(origin.buffer).setBigUint64(0, hash);
   return origin;

@@ -8,7 +8,7 @@ import {
   type Message,
   topicExchange,
 } from "@varve/gateway-exchanges";
-import { exactTextOf, joinBytes } from "@varve/model";
+import { encodeUtf8, exactTextOf, joinBytes } from "@varve/model";
 import { Decoder } from "../codec/decoder.ts";
 import { codes } from "../codec/descriptors.ts";
 import { composite, described, encode, encoded, type Field, map, symbol, typed } from "../codec/encoder.ts";
@@ -17,7 +17,6 @@ import { jmsDestinations, propertyFields } from "./sections.ts";
 
 const deathsAnnotation = "x-opt-deaths";
 const offsetAnnotation = "x-stream-offset";
-const utf8 = new TextEncoder();
 
 /**
  * Encodes a message for delivery over AMQP 1.0.
@@ -77,7 +76,7 @@ function sectionsOf(message: Message, added: ReadonlyMap<string, Field>): Field[
     described(codes.messageAnnotations, map(annotations)),
     composite(codes.properties, [
       properties.messageId,
-      properties.userId === undefined ? null : utf8.encode(properties.userId),
+      properties.userId === undefined ? null : encodeUtf8(properties.userId),
       isTopic && exchange !== topicExchange ? formatAddress({ kind: "exchange", exchange, routingKey }) : routingKey,
       properties.type,
       properties.replyTo,

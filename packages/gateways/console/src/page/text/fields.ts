@@ -18,7 +18,7 @@ export function visible(text: string): string {
 
 /** Decodes a key or value as text. Bytes that are not UTF-8 become U+FFFD. */
 export function textOf(field: NonNullable<Field>): string {
-  return typeof field === "string" ? field : new TextDecoder().decode(bytesOf(field));
+  return typeof field === "string" ? field : new TextDecoder("utf-8", { ignoreBOM: true }).decode(bytesOf(field));
 }
 
 /** Whether hex shows a key or value better than text. Small integers and Avro are often valid UTF-8. */

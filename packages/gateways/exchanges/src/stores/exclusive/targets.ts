@@ -1,7 +1,7 @@
 // How a record of the common topic names its queues. Format: docs/formats/amqp-queues.md.
 
 import type { ConsumerRecord } from "@varve/client";
-import { amqpCommonTopics, amqpHeaderPrefix, subjectOfBytes } from "@varve/model";
+import { amqpCommonTopics, amqpHeaderPrefix, subjectOfBytes, toHex } from "@varve/model";
 import type { Entropy } from "@varve/runtime";
 import type { Queue, QueueRules } from "../../topology/contract.ts";
 
@@ -26,7 +26,7 @@ export function targetsOf({ headers }: ConsumerRecord): readonly string[] {
 }
 
 export function newReplyAddress(entropy: Entropy): string {
-  return replyAddressPrefix + Array.from(entropy.bytes(16), (byte) => byte.toString(16).padStart(2, "0")).join("");
+  return replyAddressPrefix + toHex(entropy.bytes(16));
 }
 
 /**

@@ -1,7 +1,7 @@
 // How far one log is compacted, and the checkpoint file that records it.
 // Format: docs/formats/segment.md, "Compacted segments".
 
-import { type Offset, offsetZero } from "@varve/model";
+import { decodeUtf8, encodeUtf8, type Offset, offsetZero } from "@varve/model";
 import { readSideFile, unlinkIfExists } from "../../io/files.ts";
 import { replaceTextFile } from "../../io/text-file.ts";
 import { cleanerCheckpointName } from "../../layout/names.ts";
@@ -77,7 +77,7 @@ export class CleanerState implements CleaningProgress {
   async load(): Promise<void> {
     this.#mayHaveFile = true;
     const bytes = await readSideFile(this.#ports.disk, this.#path, checkpointBytesMax);
-    const [body = "", checksum] = new TextDecoder().decode(bytes ?? new Uint8Array()).split("\n");
+    const [body = "", checksum] = decodeUtf8(bytes ?? new Uint8Array()).split("\n");
     if (body === "" || checksum !== this.#checksum(body)) {
       return this.#ports.logger.warn("ignoring a corrupt cleaner checkpoint", { file: this.#path });
     }
@@ -119,6 +119,6 @@ export class CleanerState implements CleaningProgress {
   }
 
   #checksum(body: string): string {
-    return String(this.#ports.compression.crc32c(new TextEncoder().encode(body)));
+    return String(this.#ports.compression.crc32c(encodeUtf8(body)));
   }
 }

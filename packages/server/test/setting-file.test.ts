@@ -1,0 +1,28 @@
+// The encodings in which a node reads a file that a setting names.
+
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { readSettingFile } from "../src/node/setting-file.ts";
+
+async function read(content: Buffer): Promise<string> {
+  const directory = await mkdtemp(join(tmpdir(), "varve-setting-"));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  await writeFile(join(directory, "file"), content);
+  return readSettingFile("ssl.ca.location", join(directory, "file"));
+}
+
+test.each([
+  ["UTF-8", Buffer.from("sécret")],
+  ["UTF-8 with a byte order mark", Buffer.from("\ufeffsécret")],
+  ["UTF-16LE", Buffer.from("\ufeffsécret", "utf16le")],
+  ["UTF-16BE", Buffer.from("\ufeffsécret", "utf16le").swap16()],
+])("reads %s", async (_, content) => {
+  expect(await read(content)).toBe("sécret");
+});
+
+test("a Latin-1 name before a PEM block leaves the block intact", async () => {
+  const text = await read(Buffer.from("friendlyName: Zürich\n-----BEGIN CERTIFICATE-----\n", "latin1"));
+  expect(text).toContain("\n-----BEGIN CERTIFICATE-----\n");
+});
