@@ -21,6 +21,10 @@ test.each([
   'import { readFileSync } from "node:fs";',
   'const fs = await import("node:fs");',
   "new Date();",
+  "new Date;",
+  "Date(0);",
+  "const { now } = Date;",
+  "new Date(timeMs).getHours();",
   "Math.random();",
   "setTimeout(() => {}, 1);",
   "setImmediate(step);",
@@ -45,6 +49,8 @@ test.each([
   "interface Batch { process: () => void; performance?: number }",
   "for (const batch of batches) process(batch);",
   "Math.max(1, 2);",
+  "Date.UTC(2026, 0, 1);",
+  "new Date(timeMs).toISOString();",
 ])("deterministic code may contain: %s", (code) => {
   expect(inLog(code)).toEqual([]);
 });

@@ -59,7 +59,17 @@ const members: Readonly<Record<string, string>> = {
   "Atomics.wait": portOf.time,
 };
 
-const methods: Readonly<Record<string, string>> = { localeCompare: portOf.order, toLocaleString: portOf.order };
+/** The methods of a `Date` that depend on the machine's time zone. */
+const localTimeMethods = [
+  ...["FullYear", "Month", "Date", "Hours", "Minutes"].flatMap((part) => [`get${part}`, `set${part}`]),
+  ...["getDay", "getTimezoneOffset", "toDateString", "toTimeString", "toLocaleDateString", "toLocaleTimeString"],
+];
+
+const methods: Readonly<Record<string, string>> = {
+  localeCompare: portOf.order,
+  toLocaleString: portOf.order,
+  ...Object.fromEntries(localTimeMethods.map((name) => [name, "use UTC, so that every machine agrees"])),
+};
 
 function isMember(tokens: readonly Token[], at: number): boolean {
   return tokens[at - 1]?.text === "." || tokens[at - 1]?.text === "?.";
@@ -70,6 +80,13 @@ function isOwnName(tokens: readonly Token[], at: number): boolean {
   const next = tokens[at + 1]?.text;
   if (next === ":" || (next === "?" && tokens[at + 2]?.text === ":")) return true;
   return tokens[at]!.text === "process" && next === "(";
+}
+
+/** Detects `Date.UTC` and `new Date(value)`, which do not read the clock. */
+function isCalendarUse(tokens: readonly Token[], at: number): boolean {
+  const [before, name, next, second] = [-1, 0, 1, 2].map((step) => tokens[at + step]?.text);
+  if (name !== "Date") return false;
+  return next === "." ? second === "UTC" : before === "new" && next === "(" && second !== ")" && second !== "...";
 }
 
 interface Finding {
@@ -89,7 +106,11 @@ function findings(source: Source): readonly Finding[] {
       const member = `${source.tokens[at - 2]?.text}.${token.text}`;
       const instead = members[member] ?? (Object.hasOwn(methods, token.text) ? methods[token.text] : undefined);
       if (instead !== undefined) found.push({ line: token.line, what: member, instead });
-    } else if (Object.hasOwn(globals, token.text) && !isOwnName(source.tokens, at)) {
+    } else if (
+      Object.hasOwn(globals, token.text) &&
+      !isOwnName(source.tokens, at) &&
+      !isCalendarUse(source.tokens, at)
+    ) {
       found.push({ line: token.line, what: token.text, instead: globals[token.text]! });
     }
   });

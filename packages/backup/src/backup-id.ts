@@ -1,7 +1,7 @@
 // Chooses a new backup's id. The order of the ids decides which backup is the latest, and which ones expire, so it
 // must not depend on the clocks of the machines that took them.
 
-import { epochDaysOf, ignoring, logTimeOf, roundedDuration, toHex } from "@varve/model";
+import { ignoring, isoTimeOf, roundedDuration, toHex } from "@varve/model";
 import type { Manifest } from "./manifest.ts";
 import type { Repository } from "./repository.ts";
 
@@ -23,7 +23,7 @@ export async function nextBackupId(
   signal: AbortSignal,
 ): Promise<ChosenId> {
   const suffix = toHex(repository.ports.entropy.bytes(2));
-  const idAt = (atMs: number) => `${logTimeOf(atMs, 0).slice(0, 23).replace(/[-:.]/g, "")}Z-${suffix}`;
+  const idAt = (atMs: number) => `${isoTimeOf(atMs).replace(/[-:.]/g, "")}-${suffix}`;
   for (const id of earlierIds.filter((one) => timeOfId(one) >= timeMs).reverse()) {
     const earlier = await repository.getManifest(id, signal).catch(ignoring("CORRUPT_MESSAGE"));
     if (earlier?.installationId !== installationId) continue;
@@ -39,8 +39,5 @@ export async function nextBackupId(
 /** The Unix milliseconds in an id such as `20260301T020000000Z-5f3a`. */
 function timeOfId(id: string): number {
   const field = (from: number, to: number) => Number(id.slice(from, to));
-  const days = epochDaysOf(field(0, 4), field(4, 6), field(6, 8));
-  const minutes = (days * 24 + field(9, 11)) * 60 + field(11, 13);
-  // The seconds and the milliseconds are adjacent.
-  return minutes * 60_000 + field(13, 18);
+  return Date.UTC(field(0, 4), field(4, 6) - 1, field(6, 8), field(9, 11), field(11, 13), field(13, 15), field(15, 18));
 }

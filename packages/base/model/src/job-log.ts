@@ -1,6 +1,6 @@
 // A job's log: lines of text, of which the newest are kept.
 
-import { isoTimeOf } from "./epoch-days.ts";
+import { isoTimeOf } from "./iso-time.ts";
 
 /** The most characters that are kept of one job's log. */
 export const jobLogLengthMax = 16_384;

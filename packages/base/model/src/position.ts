@@ -1,7 +1,7 @@
 // Parses positions in a log, as the SDK, replay, the command line and the gateways take them.
 
 import { parseDuration } from "./config/units.ts";
-import { epochDaysOf } from "./epoch-days.ts";
+import { startOfDateMs } from "./iso-time.ts";
 
 export type LogPlace = "earliest" | "latest" | { readonly offset: number } | { readonly timestamp: number };
 
@@ -72,15 +72,15 @@ export function parseZonedTime(text: string): number | undefined {
 function parseDateTime(text: string): number | undefined {
   const match = dateTime.exec(text);
   if (match === null) return undefined;
-  const [year = 0, month = 0, day = 0, hour = 0, minute = 0, second = 0, , , , zoneHours = 0, zoneMinutes = 0] = match
+  const [, , , hour = 0, minute = 0, second = 0, , , , zoneHours = 0, zoneMinutes = 0] = match
     .slice(1)
     .map((digits) => Number(digits ?? 0));
   const millisecond = Number((match[7] ?? "").padEnd(3, "0").slice(0, 3));
   const timeMs = ((hour * 60 + minute) * 60 + second) * 1_000 + millisecond;
-  const days = epochDaysOf(year, month, day);
-  if (month < 1 || month > 12 || day < 1 || days >= epochDaysOf(year, month + 1, 1)) return undefined;
+  const dateMs = startOfDateMs(match.slice(1, 4).join("-"));
+  if (dateMs === undefined) return undefined;
   if (minute > 59 || second > 59 || timeMs > 86_400_000 || zoneHours > 23 || zoneMinutes > 59) return undefined;
-  return days * 86_400_000 + timeMs - (match[9] === "-" ? -1 : 1) * (zoneHours * 60 + zoneMinutes) * 60_000;
+  return dateMs + timeMs - (match[9] === "-" ? -1 : 1) * (zoneHours * 60 + zoneMinutes) * 60_000;
 }
 
 function hint(text: string): string {

@@ -1,7 +1,5 @@
 // Reads the time for which an HTTP server asks its client to wait (RFC 9110, section 10.2.3).
 
-import { epochDaysOf } from "@varve/model";
-
 /** The longest wait that a server can ask for, so that one wrong header does not stop a client for days. */
 export const retryAfterMsMax = 600_000;
 
@@ -24,6 +22,5 @@ function parseHttpDateMs(text: string): number {
   const [, day, monthName = "", year, hours, minutes, seconds] = httpDate.exec(text) ?? [];
   const month = months.indexOf(monthName);
   if (month < 0) return Number.NaN;
-  const days = epochDaysOf(Number(year), month + 1, Number(day));
-  return 1_000 * (86_400 * days + 3_600 * Number(hours) + 60 * Number(minutes) + Number(seconds));
+  return Date.UTC(Number(year), month, Number(day), Number(hours), Number(minutes), Number(seconds));
 }

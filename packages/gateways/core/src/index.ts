@@ -69,7 +69,6 @@ export { type ActingClient, actingClient } from "./requests/acting-client.ts";
 export { produceRecords, submitRecords } from "./requests/produce.ts";
 export type { Delivery } from "./requests/send.ts";
 export { acknowledgeJobs, takeJobs } from "./requests/takes.ts";
-export { formatTime } from "./rfc3339.ts";
 export { BranchingNode } from "./subjects/branching-node.ts";
 export { filterSyntaxes } from "./subjects/filter-syntax.ts";
 export { compileGlob, type Glob, globRunLengthMax } from "./subjects/glob.ts";

@@ -1,8 +1,8 @@
 // Maps between Pub/Sub messages and records. Format: docs/formats/pubsub.md.
 
 import type { ConsumerRecord } from "@varve/client";
-import { formatTime, type NamedRecord, type RecordHeader } from "@varve/gateway";
-import { deadLetterHeaderPrefix, encodeUtf8, exactTextOf, toBase64 } from "@varve/model";
+import type { NamedRecord, RecordHeader } from "@varve/gateway";
+import { deadLetterHeaderPrefix, encodeUtf8, exactTextOf, isoTimeOf, toBase64 } from "@varve/model";
 import { invalidArgument, quoted } from "./errors.ts";
 import { attributeKeyBytesMax, attributeValueBytesMax, orderingKeyBytesMax } from "./limits.ts";
 import type { Subscription, Topic } from "./resources/registries.ts";
@@ -97,7 +97,7 @@ function addDeadLetterAttributes(attributes: Map<string, string>, origin: Readon
   attributes.set("CloudPubSubDeadLetterSourceDeliveryCount", origin.get("attempts") ?? "0");
   attributes.set("CloudPubSubDeadLetterSourceSubscription", subscription);
   attributes.set("CloudPubSubDeadLetterSourceSubscriptionProject", project);
-  attributes.set("CloudPubSubDeadLetterSourceTopicPublishTime", formatTime(publishedMs, "+00:00"));
+  attributes.set("CloudPubSubDeadLetterSourceTopicPublishTime", isoTimeOf(publishedMs).replace("Z", "+00:00"));
 }
 
 /** Decodes bytes as a protobuf string, which must be UTF-8. Other bytes become base64. */

@@ -1,6 +1,5 @@
-// The filter grammar, the list of push hosts, times and the protobuf codec.
+// The filter grammar, the list of push hosts and the protobuf codec.
 
-import { formatTime } from "@varve/gateway";
 import { compileJobFilter } from "@varve/model";
 import { expect, test } from "vitest";
 import { parseFilter } from "../src/filter.ts";
@@ -66,11 +65,6 @@ test.each([
 ])("a push to %s is allowed: %s", (endpoint, isAllowed) => {
   const hosts = new AllowedHosts(["localhost", "hooks.test:443", "*.internal.test", "[::1]"]);
   expect(hosts.problemWith(endpoint) === undefined).toBe(isAllowed);
-});
-
-test("times are formatted as by Date", () => {
-  for (let ms = 0; ms < 2e13; ms += 9_999_999_937) expect(formatTime(ms)).toBe(new Date(ms).toISOString());
-  expect(formatTime(Date.UTC(2028, 1, 29, 23, 59, 59, 999))).toBe("2028-02-29T23:59:59.999Z");
 });
 
 test("a message survives encoding, however small the first buffer", () => {

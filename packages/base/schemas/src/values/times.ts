@@ -1,6 +1,6 @@
 // Converts counts of time units to ISO 8601 text and back, without losing microseconds or nanoseconds.
 
-import { epochDaysOf } from "@varve/model";
+import { isoTimeOf, startOfDateMs } from "@varve/model";
 import { mismatch, ValueError } from "./value.ts";
 
 const secondsPerDay = 86_400n;
@@ -20,10 +20,7 @@ export function instantText(count: bigint, digits: number): string | undefined {
   const fraction = ((count % perSecond) + perSecond) % perSecond;
   const seconds = (count - fraction) / perSecond;
   if (seconds < secondsMin || seconds > secondsMax) return undefined;
-  const days = Math.floor(Number(seconds) / 86_400);
-  const ofDay = Number(seconds) - 86_400 * days;
-  const time = [ofDay / 3_600, (ofDay / 60) % 60, ofDay % 60].map((part) => padded(Math.floor(part))).join(":");
-  const whole = `${dayText(days)}T${time}`;
+  const whole = isoTimeOf(1_000 * Number(seconds)).slice(0, 19);
   return digits === 0 ? whole : `${whole}.${String(fraction).padStart(digits, "0")}`;
 }
 
@@ -45,15 +42,13 @@ export function parseInstant(value: unknown, digits: number, hasZone: boolean): 
   const text = isDate(value) ? value.toJSON()?.slice(0, hasZone ? undefined : -1) : value;
   const [, date = "", hour, minute, second = 0, fraction = "", zone, offsetHour = 0, offsetMinute = 0] =
     instantPattern.exec(String(text)) ?? [];
-  const [year, month, day] = date.split("-").map(Number) as [number, number, number];
-  const days = epochDaysOf(year, month, day);
-  // The round trip rejects February 30.
-  if (date === "" || (zone !== undefined) !== hasZone || dayText(days) !== date)
+  const dateMs = startOfDateMs(date);
+  if (dateMs === undefined || (zone !== undefined) !== hasZone)
     throw mismatch(`a time such as 2026-05-01T12:00:00${hasZone ? "Z" : ", without a zone"}`, value);
   if (/[1-9]/.test(fraction.slice(digits)))
     throw new ValueError(`the time has more than ${digits} digits after the second`);
   const offset = (zone?.startsWith("-") ? -1 : 1) * (60 * Number(offsetHour) + Number(offsetMinute));
-  const seconds = 60 * (1_440 * days + 60 * Number(hour) + Number(minute) - offset) + Number(second);
+  const seconds = dateMs / 1_000 + 60 * (60 * Number(hour) + Number(minute) - offset) + Number(second);
   return BigInt(seconds) * 10n ** BigInt(digits) + BigInt(fraction.slice(0, digits).padEnd(digits, "0"));
 }
 
@@ -87,15 +82,4 @@ function parsedAs(expected: string, value: unknown, instant: string, digits: num
 
 export function isDate(value: unknown): value is { toJSON(): string | null } {
   return Object.prototype.toString.call(value) === "[object Date]";
-}
-
-function dayText(days: number): string {
-  let [year, month] = [1971 + Math.floor(days / 365.2425), 12];
-  while (epochDaysOf(year, 1, 1) > days) year -= 1;
-  while (epochDaysOf(year, month, 1) > days) month -= 1;
-  return `${String(year).padStart(4, "0")}-${padded(month)}-${padded(days - epochDaysOf(year, month, 1) + 1)}`;
-}
-
-function padded(number: number): string {
-  return String(number).padStart(2, "0");
 }

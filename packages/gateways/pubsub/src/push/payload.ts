@@ -1,7 +1,6 @@
 // The HTTP request that pushes one message.
 
-import { formatTime } from "@varve/gateway";
-import { encodeUtf8, toBase64 } from "@varve/model";
+import { encodeUtf8, isoTimeOf, toBase64 } from "@varve/model";
 import type { HttpPostRequest } from "@varve/runtime";
 import type { Delivery } from "../delivery/receiver.ts";
 import type { PushSettings } from "../resources/registries.ts";
@@ -23,7 +22,7 @@ const userAgent = { "user-agent": "varve" } as const;
 
 export function pushRequest(subscription: string, push: PushSettings, delivery: Delivery): HttpPostRequest {
   const { data, attributes, messageId, orderingKey } = delivery.message;
-  const publishTime = formatTime(delivery.message.publishTime ?? 0);
+  const publishTime = isoTimeOf(delivery.message.publishTime ?? 0);
   const url = push.endpoint;
   if (push.payload === "bare") return { url, headers: userAgent, body: data };
   if (push.payload === "bare-with-metadata") {

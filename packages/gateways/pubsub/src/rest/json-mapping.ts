@@ -1,7 +1,6 @@
 // Converts between messages and Protobuf's JSON, by the tables that describe their binary form.
 
-import { formatTime } from "@varve/gateway";
-import { fromBase64, standardBase64Of, toBase64 } from "@varve/model";
+import { fromBase64, isoTimeOf, standardBase64Of, toBase64 } from "@varve/model";
 import { isJsonObject, parseInstant } from "@varve/schemas";
 import { invalidArgument, quoted } from "../errors.ts";
 import { elementsMax } from "../limits.ts";
@@ -129,7 +128,7 @@ function fieldToJson(name: string, type: FieldType, value: unknown): unknown {
     case "bytes":
       return toBase64(value as Uint8Array) || undefined;
     case "time":
-      return isTimestamp(name) ? formatTime(Math.floor(value as number)) : `${(value as number) / 1_000}s`;
+      return isTimestamp(name) ? isoTimeOf(value as number) : `${(value as number) / 1_000}s`;
     case "present":
       return value ? {} : undefined;
     case "map":

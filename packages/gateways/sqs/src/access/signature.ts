@@ -2,7 +2,7 @@
 // builds the string that the client must have signed. The node's login checks it against the key.
 
 import type { HttpRequest } from "@varve/listener";
-import { bytesOfSubject, epochDaysOf, toHex } from "@varve/model";
+import { bytesOfSubject, toHex } from "@varve/model";
 import type { Hashing } from "@varve/runtime";
 import type { RequestSignature } from "@varve/security";
 import { quoted, SqsError } from "../errors.ts";
@@ -113,8 +113,7 @@ function unixMsOf(date: string): number {
   const match = dateForm.exec(date);
   if (match === null) throw incomplete("X-Amz-Date is missing, or not in the form 20260131T235959Z");
   const [year = 0, month = 0, day = 0, hour = 0, minute = 0, second = 0] = match.slice(1).map(Number);
-  const days = epochDaysOf(year, month, day);
-  return (((days * 24 + hour) * 60 + minute) * 60 + second) * 1_000;
+  return Date.UTC(year, month - 1, day, hour, minute, second);
 }
 
 /**

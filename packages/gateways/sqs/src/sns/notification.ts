@@ -1,7 +1,6 @@
 // Reads and checks a message that a client publishes, and gives the forms in which filters and queues see it.
 
-import { formatTime } from "@varve/gateway";
-import { encodeUtf8, exactTextOf, toBase64, toHex, tryParseJson } from "@varve/model";
+import { encodeUtf8, exactTextOf, isoTimeOf, toBase64, toHex, tryParseJson } from "@varve/model";
 import type { Call } from "../call.ts";
 import { invalidValue, SqsError } from "../errors.ts";
 import { snsMessageAttributesMax, snsMessageBytesMax } from "../limits.ts";
@@ -84,7 +83,7 @@ export function envelopeOf(topic: Topic, subscriptionKey: string, message: Publi
     TopicArn: topicArnOf(region, topic.name),
     Subject: message.subject,
     Message: message.text,
-    Timestamp: formatTime(message.publishedMs),
+    Timestamp: isoTimeOf(message.publishedMs),
     // Parsers require these fields. Verifiers trust only AWS's certificates, so a real signature would help none.
     ...(!isFifoName(topic.name) && {
       SignatureVersion: topic.attributes.attributes.SignatureVersion ?? "1",
