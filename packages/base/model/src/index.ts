@@ -94,3 +94,4 @@ export * from "./topic-name.ts";
 export * from "./topic-pattern.ts";
 export * from "./transactions.ts";
 export { hidePathTokens, printableUrl } from "./url-secrets.ts";
+export * from "./wildcard.ts";

@@ -1,8 +1,8 @@
 // Compiles the Deny statements of an AWS resource policy. Allow statements are skipped: only ACLs grant access.
 
+import { wildcard } from "@varve/model";
 import { quoted } from "../errors.ts";
 import { accountId } from "../queues/names.ts";
-import { wildcard } from "../wildcard.ts";
 import { iamActions } from "./iam-actions.ts";
 
 /** The request that a policy's statement is matched against. The regions and accounts of ARNs do not count. */

@@ -1,8 +1,8 @@
 // The conditions of a filter policy: a value, or an object with one operator.
 
+import { wildcard } from "@varve/model";
 import { invalidValue, quoted, type SqsError } from "../errors.ts";
 import { compileRange } from "../ip-address.ts";
-import { wildcard } from "../wildcard.ts";
 
 /**
  * One condition of a filter policy. It tests the scalars that a message has under one key, which are none if it
