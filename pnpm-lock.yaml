@@ -153,6 +153,9 @@ catalogs:
     fastify:
       specifier: 5.12.10
       version: 5.12.10
+    flatqueue:
+      specifier: 3.1.0
+      version: 3.1.0
     hdr-histogram-js:
       specifier: 3.0.1
       version: 3.0.1
@@ -180,6 +183,9 @@ catalogs:
     level:
       specifier: 10.0.0
       version: 10.0.0
+    lru-cache:
+      specifier: 11.6.15
+      version: 11.6.15
     lz4-napi:
       specifier: 2.10.0
       version: 2.10.0
@@ -347,6 +353,9 @@ importers:
       fastify:
         specifier: 5.12.10
         version: 5.12.10
+      flatqueue:
+        specifier: 3.1.0
+        version: 3.1.0
       hdr-histogram-js:
         specifier: 3.0.1
         version: 3.0.1
@@ -362,6 +371,9 @@ importers:
       level:
         specifier: 10.0.0
         version: 10.0.0
+      lru-cache:
+        specifier: 11.6.15
+        version: 11.6.15
       lz4-napi:
         specifier: 2.10.0
         version: 2.10.0
@@ -756,6 +768,9 @@ importers:
       '@varve/transport-grpc':
         specifier: workspace:*
         version: link:../transports/grpc
+      flatqueue:
+        specifier: 'catalog:'
+        version: 3.1.0
       level:
         specifier: 'catalog:'
         version: 10.0.0
@@ -1672,6 +1687,9 @@ importers:
       '@varve/runtime':
         specifier: workspace:*
         version: link:../../base/runtime
+      lru-cache:
+        specifier: 'catalog:'
+        version: 11.6.15
     devDependencies:
       '@varve/sim':
         specifier: workspace:*
@@ -4414,6 +4432,9 @@ packages:
     resolution: {integrity: sha512-gbLMuTm2FV5QiRh/eM0uhL4nyOvbSqqa2K3mASAtkIqxvY8ZmoLOCLMd2syLWT/SyhrvOR7GPxOKj/kcV6o8bg==}
     engines: {node: '>=20'}
 
+  flatqueue@3.1.0:
+    resolution: {integrity: sha512-Ia4qIYrrsEqIRx3c3XhkT+QDLQuUV5ovsr6ah1rIgKT5wclhoGK3lAMS1bWRAWxlx7wtlTBpV7QXB5d9fOSRxA==}
+
   follow-redirects@1.16.3:
     resolution: {integrity: sha512-toOSoqN6d51Wjf1aOFJYcoVv1aND9rj/CwjLU0Vz40oDuSpWDayCeKe4JpL5NL0WdFvoOOCI3BRo69HahjbR1A==}
     engines: {node: '>=4.0'}
@@ -4893,8 +4914,8 @@ packages:
   lru-cache@10.4.3:
     resolution: {integrity: sha512-JNAzZcXrCt42VGLuYz0zfAzDfAvJWW6AfYlDBQyDV5DClI2m5sAmK+OIO7s59XfsRsWHp02jAJrRadPRGTt6SQ==}
 
-  lru-cache@11.6.0:
-    resolution: {integrity: sha512-YkzBl7mf6lJnQyG73hQg/cP4ScPVne3glI5MWlBRdHawpugolNHSQE6hQQ98JhSLldiMpC0JC38DUgZsKqXrDQ==}
+  lru-cache@11.6.15:
+    resolution: {integrity: sha512-aYVbQBcl5th1JBw8wSCs/1WPT7VyuT2BOeAq9zcp0SeNA0OWSsjhv6AudMS8L5zssPO9ejzVaZD63HDAQZoVgA==}
     engines: {node: 20 || >=22}
 
   lru-cache@7.18.3:
@@ -6122,7 +6143,7 @@ snapshots:
       '@loaderkit/resolve': 1.0.6
       cjs-module-lexer: 1.4.3
       fflate: 0.8.4
-      lru-cache: 11.6.0
+      lru-cache: 11.6.15
       semver: 7.8.6
       typescript: 5.6.1-rc
       validate-npm-package-name: 5.0.1
@@ -8383,6 +8404,8 @@ snapshots:
       fast-querystring: 1.1.2
       safe-regex2: 5.1.2
 
+  flatqueue@3.1.0: {}
+
   follow-redirects@1.16.3(debug@4.4.3):
     optionalDependencies:
       debug: 4.4.3
@@ -8911,7 +8934,7 @@ snapshots:
 
   lru-cache@10.4.3: {}
 
-  lru-cache@11.6.0: {}
+  lru-cache@11.6.15: {}
 
   lru-cache@7.18.3: {}
 

@@ -56,6 +56,7 @@ catalog:
   eventsource: 5.1.9
   fast-check: 5.0.1
   fastify: 5.12.10
+  flatqueue: 3.1.0
   hdr-histogram-js: 3.0.1
   http-proxy-agent: 9.1.1
   https-proxy-agent: 9.1.2
@@ -65,6 +66,7 @@ catalog:
   knex: 3.3.0
   kysely: 0.29.10
   level: 10.0.0
+  lru-cache: 11.6.15
   lz4-napi: 2.10.0
   mqtt: 5.18.1
   mqtt-packet: 10.0.0
@@ -139,6 +141,7 @@ minimumReleaseAgeExclude:
   - "@aws-sdk/xml-builder@3.972.49"
   - "@google-cloud/pubsub@6.5.4"
   - zod@4.7.4
+  - lru-cache@11.6.15
 
 permissions:
   arktype:

@@ -13,7 +13,7 @@ const workspace = packagesByName(root);
 const builtIns = join(import.meta.dirname, "built-ins.mjs");
 
 /** Libraries that ship only as ES modules, which Jest cannot require. They are compiled in. */
-export const inlinedLibraries = ["@marcbachmann/cel-js", "commander"];
+export const inlinedLibraries = ["@marcbachmann/cel-js", "commander", "flatqueue"];
 
 /** Modules that few commands use. Some import the server, YAML or the replay library. */
 const occasionalModules =

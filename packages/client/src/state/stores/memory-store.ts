@@ -1,6 +1,6 @@
 // The default store, on the JavaScript heap.
 
-import { DueHeap } from "./due-heap.ts";
+import FlatQueue from "flatqueue";
 import { type Changes, dueOf, type Entry, never } from "./entry.ts";
 import type { Store, StoreCheckpoint, Stores } from "./store.ts";
 
@@ -21,10 +21,10 @@ class MemoryStore implements Store {
    * stale item behind. Stale items are removed from the top, so that the first item gives the next due
    * time.
    */
-  #due = new DueHeap();
+  #due = new FlatQueue<string>();
 
   get nextDueMs(): number {
-    return this.#due.firstMs;
+    return this.#due.peekValue() ?? never;
   }
 
   get(key: string): Entry | undefined {
@@ -33,13 +33,13 @@ class MemoryStore implements Store {
 
   async dueKeys(timeMs: number, countMax: number): Promise<readonly string[]> {
     const found = new Map<string, number>();
-    while (found.size < countMax && this.#due.firstMs <= timeMs) {
-      found.set(this.#due.firstKey, this.#due.firstMs);
-      this.#due.removeFirst();
+    while (found.size < countMax && this.nextDueMs <= timeMs) {
+      const dueMs = this.nextDueMs;
+      found.set(this.#due.pop()!, dueMs);
       this.#dropStale();
     }
     // They stay due until a transaction that changes them has committed.
-    for (const [key, dueMs] of found) this.#due.push(dueMs, key);
+    for (const [key, dueMs] of found) this.#due.push(key, dueMs);
     return [...found.keys()];
   }
 
@@ -50,12 +50,14 @@ class MemoryStore implements Store {
   async apply(changes: Changes, checkpoint: StoreCheckpoint): Promise<void> {
     for (const [key, entry] of changes) {
       const dueMs = dueOf(entry);
-      if (dueMs !== never && dueMs !== dueOf(this.#entries.get(key))) this.#due.push(dueMs, key);
+      if (dueMs !== never && dueMs !== dueOf(this.#entries.get(key))) this.#due.push(key, dueMs);
       if (entry === null) this.#entries.delete(key);
       else this.#entries.set(key, entry);
     }
-    if (this.#due.size > 2 * this.#entries.size + staleItemsMin) this.#rebuildHeap();
+    if (this.#due.length > 2 * this.#entries.size + staleItemsMin) this.#rebuildHeap();
     this.#dropStale();
+    // The queue refers to removed keys until it shrinks.
+    this.#due.shrink();
     this.checkpoint = checkpoint;
   }
 
@@ -67,11 +69,11 @@ class MemoryStore implements Store {
 
   #dropStale(): void {
     const due = this.#due;
-    while (due.size > 0 && dueOf(this.#entries.get(due.firstKey)) !== due.firstMs) due.removeFirst();
+    while (due.length > 0 && dueOf(this.#entries.get(due.peek()!)) !== due.peekValue()) due.pop();
   }
 
   #rebuildHeap(): void {
-    this.#due = new DueHeap();
-    for (const [key, entry] of this.#entries) if (dueOf(entry) !== never) this.#due.push(dueOf(entry), key);
+    this.#due = new FlatQueue<string>();
+    for (const [key, entry] of this.#entries) if (dueOf(entry) !== never) this.#due.push(key, dueOf(entry));
   }
 }

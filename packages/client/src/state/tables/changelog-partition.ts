@@ -1,7 +1,7 @@
 // The keyed values in one changelog partition, as of the last transaction that was read in full. See
 // docs/formats/changelog.md.
 
-import { DueHeap } from "../stores/due-heap.ts";
+import FlatQueue from "flatqueue";
 import { dueOf, type Entry, never } from "../stores/entry.ts";
 
 /**
@@ -26,12 +26,12 @@ export class ChangelogPartition {
    * The state's keys, ordered by expiry time. Overwritten keys leave their old times in the heap until
    * it is rebuilt.
    */
-  #due = new DueHeap();
+  #due = new FlatQueue<string>();
   #header: TableHeader | undefined;
 
   /** The earliest wall time at which a key may expire. Infinity if keys expire by event time, or never. */
   get nextExpiryMs(): number {
-    return this.#header?.expiresByEventTime ? never : this.#due.firstMs;
+    return this.#header?.expiresByEventTime ? never : (this.#due.peekValue() ?? never);
   }
 
   /**
@@ -44,10 +44,10 @@ export class ChangelogPartition {
       if (entry === null) this.entries.delete(key);
       else this.entries.set(key, entry);
     }
-    const isBloated = this.#due.size > 2 * this.entries.size;
-    if (isBloated) this.#due = new DueHeap();
+    const isBloated = this.#due.length > 2 * this.entries.size;
+    if (isBloated) this.#due = new FlatQueue<string>();
     for (const [key, entry] of isBloated ? this.entries : this.pending)
-      if (dueOf(entry) !== never) this.#due.push(dueOf(entry), key);
+      if (dueOf(entry) !== never) this.#due.push(key, dueOf(entry));
     const changed = new Set([...this.pending.keys(), ...this.expire(wallMs)]);
     this.pending.clear();
     return changed;
@@ -60,12 +60,13 @@ export class ChangelogPartition {
   expire(wallMs: number): string[] {
     const nowMs = this.#header?.expiresByEventTime ? this.#header.closedMs : wallMs;
     const expired: string[] = [];
-    for (; this.#due.firstMs <= nowMs; this.#due.removeFirst()) {
-      const key = this.#due.firstKey;
+    while ((this.#due.peekValue() ?? never) <= nowMs) {
+      const key = this.#due.pop()!;
       if (dueOf(this.entries.get(key)) > nowMs) continue;
       this.entries.delete(key);
       expired.push(key);
     }
+    this.#due.shrink();
     return expired;
   }
 }

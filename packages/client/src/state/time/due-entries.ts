@@ -1,7 +1,7 @@
 // The entries of a partition in the order of their due times, including those that the open transaction has written.
 // Timers need that order, since each may read and change what the next one sees.
 
-import { DueHeap } from "../stores/due-heap.ts";
+import FlatQueue from "flatqueue";
 import { dueOf, type Entry, never } from "../stores/entry.ts";
 import type { Store } from "../stores/store.ts";
 
@@ -16,7 +16,7 @@ export class DueEntries {
    * The state keys, ordered by when their timer fires or their value expires. Deleting or rescheduling
    * a key leaves a stale item, which is skipped later.
    */
-  readonly #heap = new DueHeap();
+  readonly #heap = new FlatQueue<string>();
   /** The time before which all timers and expiries have been loaded from the store into the heap. */
   #loadedMs: number;
   #loadCount = 16;
@@ -33,11 +33,11 @@ export class DueEntries {
 
   /** A lower bound on the time at which the next timer fires or the next key expires. */
   get nextMs(): number {
-    return Math.min(this.#heap.firstMs, this.#loadedMs);
+    return Math.min(this.#heap.peekValue() ?? never, this.#loadedMs);
   }
 
   add(key: string, entry: Entry | null | undefined): void {
-    if (dueOf(entry) !== never) this.#heap.push(dueOf(entry), key);
+    if (dueOf(entry) !== never) this.#heap.push(key, dueOf(entry));
   }
 
   /**
@@ -47,10 +47,11 @@ export class DueEntries {
   async *keys(limitMs: number): AsyncGenerator<string> {
     const heap = this.#heap;
     while (this.nextMs <= limitMs) {
-      if (heap.firstMs > this.#loadedMs) await this.#load();
-      else if (dueOf(this.#current(heap.firstKey)) === heap.firstMs) yield heap.firstKey;
-      else heap.removeFirst();
+      if ((heap.peekValue() ?? never) > this.#loadedMs) await this.#load();
+      else if (dueOf(this.#current(heap.peek()!)) === heap.peekValue()) yield heap.peek()!;
+      else heap.pop();
     }
+    heap.shrink();
   }
 
   async #load(): Promise<void> {

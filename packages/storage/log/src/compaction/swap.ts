@@ -45,7 +45,7 @@ export async function replaceSegmentFile(
   return state.swapLock.swap(async () => {
     // A missing index is rebuilt on demand; a stale one must not survive the rename.
     for (const { path } of [copy.offsets, copy.times]) {
-      indexes.drop(path);
+      indexes.delete(path);
       await unlinkIfExists(disk, path);
     }
     await disk.syncDirectory(state.directory);

@@ -145,7 +145,7 @@ export class GrowingIndex {
     }
     this.#mayBeLonger = false;
     if (entries > 0) this.#moveToFile(entries);
-    cache.drop(this.path);
+    cache.delete(this.path);
     return outcome;
   }
 

@@ -76,8 +76,8 @@ function pathsOf({ segments, residue, cleaner, directory }: LogState): readonly 
 
 function dropIndexes(state: LogState): void {
   for (const { base } of state.segments) {
-    state.context.indexes.drop(segmentPath(state.directory, base, "index"));
-    state.context.indexes.drop(segmentPath(state.directory, base, "timeindex"));
+    state.context.indexes.delete(segmentPath(state.directory, base, "index"));
+    state.context.indexes.delete(segmentPath(state.directory, base, "timeindex"));
     dropCachedAborts(state, base);
   }
 }

@@ -111,7 +111,7 @@ export async function loadIndex(state: LogState, segment: SegmentView, format: I
   if (valid === undefined)
     return rebuildIndex(state, segment, format, `${path} is missing, unreadable or contradicts its segment`);
   // Do not cache the result if a flush, roll or truncation happened during the read.
-  if (state.generation === generation && flushedEntries(state, segment, format) === flushed) indexes.put(path, valid);
+  if (state.generation === generation && flushedEntries(state, segment, format) === flushed) indexes.set(path, valid);
   return valid;
 }
 

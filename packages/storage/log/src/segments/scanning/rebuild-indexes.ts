@@ -67,7 +67,7 @@ async function rebuild(state: LogState, segment: SegmentView, because: string): 
   ] as const) {
     const path = segmentPath(state.directory, segment.base, format.suffix);
     if (!isActive && isComplete) await saveIndex(state, path, entries);
-    indexes.put(path, entries);
+    indexes.set(path, entries);
   }
   if (isActive || !isComplete) return rebuilt;
   state.unsynced.directory = true;

@@ -41,7 +41,7 @@ export function findAbortedInMemory(state: LogState, from: number, below: number
 
 /** Forgets a segment's cached aborted transactions. Call it when the segment at `base` is truncated or replaced. */
 export function dropCachedAborts({ context, directory }: LogState, base: number): void {
-  context.indexes.drop(segmentPath(directory, base, "txnindex"));
+  context.indexes.delete(segmentPath(directory, base, "txnindex"));
 }
 
 async function loadAndCollect(
@@ -59,7 +59,7 @@ async function loadAndCollect(
   ) {
     const list = listOf((await readSnapshot(state, segment.end)) ?? (await rebuildSnapshot(state, segment)), segment);
     if (state.generation !== generation) break;
-    state.context.indexes.put(segmentPath(state.directory, segment.base, "txnindex"), list);
+    state.context.indexes.set(segmentPath(state.directory, segment.base, "txnindex"), list);
     if (collectClosed(list, segment, from, below, found)) break;
   }
   return found;

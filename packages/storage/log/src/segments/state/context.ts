@@ -7,7 +7,7 @@ import { OpenFiles } from "../../descriptors/open-files.ts";
 import { VerifiedRanges } from "../../descriptors/verified-ranges.ts";
 import { WriteFiles } from "../../descriptors/write-files.ts";
 import { defaultTuning, type JournalTuning } from "../../journal-tuning.ts";
-import { IndexCache } from "../../layout/index-cache.ts";
+import { createIndexCache, type IndexCache } from "../../layout/index-cache.ts";
 import { ProducerBudget } from "../../producers/producer-eviction.ts";
 import { TailPool } from "../../tail-cache/tail-pool.ts";
 
@@ -74,7 +74,7 @@ export function createSegmentContext(
     writeFiles,
     deferral: new Deferral(ports, deferred, { manyLogsMin: writeFiles.idleFilesMax, busyAppendsMin }),
     producerBudget: new ProducerBudget(options.brokerProducersMax),
-    indexes: new IndexCache(cacheScale * indexCacheBytesMax),
+    indexes: createIndexCache(cacheScale * indexCacheBytesMax),
     producerExpiryMs: options.producerExpiryMs,
     checkpointIntervalBytes: options.checkpointIntervalBytes ?? checkpointIntervalBytes,
     onCorruption: () => {},

@@ -87,7 +87,7 @@ export async function deleteSegment(state: Pick<LogState, "context" | "directory
   for (const suffix of ["timeindex", "index", "txnindex", "log"] as const) {
     const path = segmentPath(state.directory, base, suffix);
     using _unpooled = files.bypass(path);
-    indexes.drop(path);
+    indexes.delete(path);
     await files.forget(path);
     await unlinkIfExists(ports.disk, path);
     // A concurrent read may have reopened the file before the unlink.
@@ -194,8 +194,8 @@ function invalidateFrom(state: LogState, end: number): void {
   state.hints.clear();
   state.context.files.verified?.forget(state.active.path);
   state.generation += 1;
-  state.context.indexes.drop(state.active.offsets.path);
-  state.context.indexes.drop(state.active.times.path);
+  state.context.indexes.delete(state.active.offsets.path);
+  state.context.indexes.delete(state.active.times.path);
   dropCachedAborts(state, state.active.base);
   if (state.scrubFrom > end) state.scrubFrom = state.logStart;
   const { position } = state;
