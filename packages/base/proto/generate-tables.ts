@@ -26,7 +26,7 @@ export const oneofsOf = (message: protobuf.Type): protobuf.OneOf[] =>
 /** Adds the message and those inside it to `found`. */
 export function collect(
   message: protobuf.Type,
-  found = new Set<protobuf.Type>(),
+  found: Set<protobuf.Type> = new Set(),
   outer: readonly protobuf.Type[] = [],
 ): Set<protobuf.Type> {
   if (outer.includes(message)) throw new Error(`${message.name} contains itself, but the codecs have no depth limit`);
