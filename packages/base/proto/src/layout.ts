@@ -1,6 +1,6 @@
 // Reads and writes the fields of a message, as its table describes them.
 
-import { ClusterError } from "@varve/model";
+import { ClusterError, plainView } from "@varve/model";
 import protobuf from "protobufjs/minimal.js";
 import { type Scalar, scalars, wireTypes } from "./scalars.ts";
 import type { Field, Table } from "./table.ts";
@@ -140,7 +140,7 @@ export function encodeWith<Context>(coder: Coder<Context>, value: unknown): Uint
 export function decodeWith<Context>(coder: Coder<Context>, table: Table, bytes: Uint8Array, context: Context): unknown {
   try {
     // `Reader.create` would accept truncated strings in a Buffer, whose views also have a `slice` that does not copy.
-    return coder.read(new protobuf.Reader(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)), context);
+    return coder.read(new protobuf.Reader(plainView(bytes)), context);
   } catch (error) {
     if (error instanceof ClusterError) throw error;
     throw new ClusterError("INVALID_REQUEST", `not a ${table().name}: ${(error as Error).message}`, { cause: error });
