@@ -13,6 +13,10 @@ test.each([
   ["Kafka's CSV", "orders,0,1200\norders,1,7\n"],
   ["a spreadsheet's CSV", '\ufeffOffset;Topic;Partition;\r\n1200;"orders";0;\r\n;;;\r\n7;"orders";1;\r\n'],
   ["UTF-16", Buffer.from("\ufefforders 0 1200\r\norders 1 7\r\n", "utf16le")],
+  [
+    "a CSV with Latin-1 notes",
+    Buffer.from("topic;partition;offset;note\norders;0;1200;Zürich\norders;1;7;ok", "latin1"),
+  ],
   ["JSON", '[{"topic":"orders","partition":0,"offset":1200},{"topic":"orders","partition":1,"offset":"7"}]'],
 ])("reads %s", (_, content) => {
   expect(parse(content)).toEqual([

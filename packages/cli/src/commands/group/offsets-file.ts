@@ -2,7 +2,7 @@
 // spreadsheet.
 
 import type { GroupSubscription, SeekOffset } from "@varve/client";
-import { commitOffsetsMax, tryDecodeFile } from "@varve/model";
+import { commitOffsetsMax, decodeFile, tryDecodeFile } from "@varve/model";
 import { CommandError } from "../../failures/failure.ts";
 import { inputName, readInput } from "../../files/read-input.ts";
 import { printable } from "../../terminal/table.ts";
@@ -37,12 +37,15 @@ export async function readOffsetsFile(path: string, signal: AbortSignal): Promis
 }
 
 export function parseOffsets(name: string, bytes: Uint8Array): OffsetsFile {
-  const text = tryDecodeFile(bytes);
-  if (text === undefined || text.includes("\0"))
-    throw invalid(name, "this is not a text file in UTF-8 or UTF-16; is it compressed, a workbook, or in Latin-1?");
+  const text = decodeFile(bytes);
+  if (text.includes("\0")) throw invalid(name, "this is not a text file; is it compressed, or a workbook?");
+  const isJson = /^\s*[[{]/.test(text);
+  // Only JSON has free text to commit (metadata). A spreadsheet's CSV may have notes in any code page.
+  if (isJson && tryDecodeFile(bytes) === undefined)
+    throw invalid(name, "this is not a text file in UTF-8 or UTF-16; is it in Latin-1?");
   const offsets = new Map<string, SeekOffset>();
   let subscription = commentedSubscription(name, text);
-  for (const entry of /^\s*[[{]/.test(text) ? jsonEntries(name, text) : lineEntries(name, text)) {
+  for (const entry of isJson ? jsonEntries(name, text) : lineEntries(name, text)) {
     const offset = toOffset(entry);
     if (entry[1].subscription !== undefined) subscription = toSubscription(entry[0], entry[1].subscription);
     const key = `${offset.topic}-${offset.partition}`;
