@@ -4,7 +4,10 @@
 const timeMsMin = -62_167_219_200_000;
 const timeMsMax = 253_402_300_799_999;
 
-/** Formats Unix milliseconds as in 2026-05-01T12:00:00.000Z. Clamps the time to the years 0000 to 9999. */
+/**
+ * Formats Unix milliseconds as in 2026-05-01T12:00:00.000Z. Clamps the time to the years 0000 to 9999.
+ * @throws {RangeError} for NaN.
+ */
 export function isoTimeOf(timeMs: number): string {
   return new Date(Math.max(timeMsMin, Math.min(timeMs, timeMsMax))).toISOString();
 }

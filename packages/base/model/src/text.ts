@@ -15,20 +15,20 @@ export function encodeUtf8(text: string): Uint8Array<ArrayBuffer> {
   return encoder.encode(text);
 }
 
-/** Decodes UTF-8, with any BOM. Invalid bytes become U+FFFD. */
+/** Decodes UTF-8, and keeps a leading BOM. Invalid bytes become U+FFFD. */
 export function decodeUtf8(bytes: Uint8Array): string {
   return decoder.decode(bytes);
 }
 
 /**
- * Decodes UTF-8, with any BOM.
+ * Decodes UTF-8, and keeps a leading BOM.
  * @throws {TypeError} if the bytes are invalid.
  */
 export function decodeUtf8Strictly(bytes: Uint8Array): string {
   return strictDecoder.decode(bytes);
 }
 
-/** Decodes UTF-8, with any BOM. Returns undefined for other bytes. */
+/** Decodes UTF-8, and keeps a leading BOM. Returns undefined if the bytes are invalid. */
 export function exactTextOf(bytes: Uint8Array): string | undefined {
   try {
     return strictDecoder.decode(bytes);
@@ -50,7 +50,7 @@ export function encodeJson(value: unknown): Uint8Array<ArrayBuffer> {
 }
 
 /**
- * Parses JSON in UTF-8, after any BOM. Does not check that the value is a `Value`.
+ * Parses JSON in UTF-8, and skips a leading BOM. Does not check that the value is a `Value`.
  * @throws {SyntaxError}
  */
 export function decodeJson<Value = unknown>(bytes: Uint8Array): Value {
