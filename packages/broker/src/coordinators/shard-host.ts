@@ -28,19 +28,13 @@ import { createStateTopic, missingReplicas, type StateTopic } from "./state-topi
 
 export interface HostedShard {
   /**
-   * Aborts when this shard (one partition's coordinator state) closes, for whatever reason. If the broker still
-   * leads the partition, it then loads the shard again.
+   * Aborts when this shard closes, for whatever reason. If the broker still leads the partition, it then
+   * loads the shard again.
    */
   readonly signal: AbortSignal;
-  /**
-   * Called after this partition's coordinator state has loaded, and when a topic or partition was created or
-   * deleted.
-   */
+  /** Called after this shard has loaded, and when a topic or partition was created or deleted. */
   topicsChanged?(): void;
-  /**
-   * Called after this partition's coordinator state has loaded, and when a broker registered, changed its state or
-   * was removed.
-   */
+  /** Called after this shard has loaded, and when a broker registered, changed its state or was removed. */
   brokersChanged?(): void;
   close(reason: string): void;
 }
@@ -51,17 +45,14 @@ export interface ShardSource<Shard> {
   readonly entries: string;
   count(shard: Shard): number;
   /**
-   * Returns the approximate size of one partition's coordinator state. If this method is given, a log that is
-   * mostly garbage is compacted early.
+   * Returns the approximate size of a shard. If this method is given, a log that is mostly garbage is
+   * compacted early.
    */
   liveBytes?(shard: Shard): number;
   load(log: CoordinatorLog, place: { readonly partition: number; readonly leaderEpoch: number }): Promise<Shard>;
 }
 
-/**
- * The backoff before retrying a failed load of a partition's coordinator state, or a failed reassignment of that
- * partition.
- */
+/** The backoff before retrying a failed load of a shard, or a failed reassignment of its partition. */
 const retryBackoffMs = 2_000;
 /** Health reports a load that has been reading its log for this long. */
 const slowLoadMs = 5_000;
@@ -86,16 +77,10 @@ export class ShardHost<Shard extends HostedShard> {
   readonly #logger: Logger;
   readonly #source: ShardSource<Shard>;
   readonly #lifetime = new AbortController();
-  /**
-   * One abort controller for each partition whose coordinator state is loading or loaded. Aborting it unloads the
-   * state.
-   */
+  /** One abort controller for each shard that is loading or loaded. Aborting it unloads the shard. */
   readonly #unloads = new Set<AbortController>();
   readonly #slots = new Map<Partition, Slot<Shard>>();
-  /**
-   * The error of the latest failed load of a partition's coordinator state, by leadership. It is kept during a
-   * retry.
-   */
+  /** The error of the latest failed load of a shard, by leadership. It is kept during a retry. */
   readonly #failures = new WeakMap<Leadership, Failure>();
   #creation: Promise<TopicImage> | undefined;
   #isReassigning = false;
@@ -112,10 +97,7 @@ export class ShardHost<Shard extends HostedShard> {
     return stateTopicOf(this.#context.metadata.image, this.#source.topic.name);
   }
 
-  /**
-   * Starts loading and unloading coordinator state as this broker gains and loses the leadership of the internal
-   * topic's partitions, until `close`.
-   */
+  /** Starts loading and unloading shards as this broker gains and loses their partitions' leadership, until `close`. */
   start(metadata: AppliedMetadata): void {
     this.#context.health.add(() => this.#findings());
     this.#follow(metadata).catch(failureOf);
@@ -150,7 +132,7 @@ export class ShardHost<Shard extends HostedShard> {
   }
 
   /**
-   * Returns the loaded coordinator state (shard) of a partition of the internal topic.
+   * Returns the loaded shard of a partition of the internal topic.
    * @throws {ClusterError} NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE
    */
   shard(partition: number): Shard {
@@ -171,10 +153,7 @@ export class ShardHost<Shard extends HostedShard> {
     throw new ClusterError("COORDINATOR_NOT_AVAILABLE", `${name} cannot be loaded: ${reason}`);
   }
 
-  /**
-   * Returns the coordinator state (shard) of a partition of the internal topic, or undefined if it is not loaded
-   * here.
-   */
+  /** Returns the shard of a partition of the internal topic, or undefined if it is not loaded here. */
   loadedShard(partition: number): Shard | undefined {
     const slot = this.#ensureSlot(partition);
     return slot?.kind === "loaded" ? slot.shard : undefined;
@@ -202,7 +181,7 @@ export class ShardHost<Shard extends HostedShard> {
     return this.loaded().map(([, shard]) => shard);
   }
 
-  /** The loaded coordinator state (shard) of each internal topic partition that this broker leads, with its number. */
+  /** The shards that are loaded on this broker, each with its partition number. */
   loaded(): [number, Shard][] {
     return [...this.#slots].flatMap(([{ id }, slot]) => (slot.kind === "loaded" ? [[id.partition, slot.shard]] : []));
   }
@@ -272,8 +251,8 @@ export class ShardHost<Shard extends HostedShard> {
   }
 
   /**
-   * Loads the coordinator state of each internal topic partition that this broker leads, and adds missing
-   * replicas. The state loads without waiting for a request, since its timeouts and expiry must run anyway.
+   * Loads the shard of each partition that this broker leads, and adds missing replicas. A shard loads
+   * without waiting for a request, since its timeouts and expiry must run anyway.
    */
   #reconcile(): void {
     const { metadata, nodeId, link } = this.#context;
@@ -301,7 +280,7 @@ export class ShardHost<Shard extends HostedShard> {
   }
 
   /**
-   * Returns whether a partition's coordinator state is loaded, loading or failed, and starts loading it if needed.
+   * Returns whether a partition's shard is loaded, loading or failed, and starts loading it if needed.
    * Undefined if this broker does not lead the partition.
    */
   #ensureSlot(partition: number): Slot<Shard> | undefined {
@@ -318,8 +297,8 @@ export class ShardHost<Shard extends HostedShard> {
   }
 
   /**
-   * Loads the coordinator state of a partition that this broker leads, and keeps it until the leadership ends or
-   * the coordinator closes.
+   * Loads the shard of a partition that this broker leads, and keeps it until the leadership ends or the
+   * shard closes.
    */
   async #host(partition: Partition, leadership: Leadership): Promise<void> {
     const fields = { partition: partition.id.partition, leaderEpoch: leadership.leaderEpoch };

@@ -19,8 +19,8 @@ const searchStepBytes = 262_144;
 const unfinishedSearchesMax = 10_000;
 
 /**
- * How far a search of the log for a batch of ticks (the records that schedules write when due) got without a
- * match. The log below `from` does not change within a leader epoch.
+ * How far a search of the log for a batch of ticks got without a match. The log below `from` does not change
+ * within a leader epoch.
  */
 interface Progress {
   readonly epoch: number | undefined;
@@ -28,8 +28,8 @@ interface Progress {
 }
 
 /**
- * How far each unfinished search of a log for a batch of scheduled records has come, by partition and then by
- * producer id and sequence. A long search outlasts its call, and the next attempt continues it.
+ * The {@link Progress} of each unfinished search, by partition and then by producer id and sequence. A long
+ * search outlasts its call, and the next attempt continues it.
  */
 const unfinishedSearches = new WeakMap<Partition, Map<string, Progress>>();
 
@@ -47,14 +47,11 @@ const rejectionCodes: readonly ErrorCode[] = [
   // These writes carry no leader epoch, so the topic has grown.
   "FENCED_LEADER_EPOCH",
 ];
-/**
- * The errors which prove that a batch of scheduled records was not appended. After any other failure, it may still
- * commit.
- */
+/** The errors which prove that a batch of ticks was not appended. After any other failure, it may still commit. */
 const unappendedCodes: readonly ErrorCode[] = [...rejectionCodes, "NOT_ENOUGH_REPLICAS", "THROTTLING_QUOTA_EXCEEDED"];
 
 /**
- * Sends a batch of ticks (the records that schedules write when due) to its partition's leader, without retries.
+ * Sends a batch of ticks to its partition's leader, without retries.
  * @throws as `QueuePeerApi.appendTicks`
  */
 export function sendTicks(broker: BrokerContext, ticks: TickBatch, signal: AbortSignal): Promise<Outcome<Offset>> {
@@ -77,10 +74,7 @@ export function callTickLeader<Result>(
   );
 }
 
-/**
- * Appends a batch of ticks (the records that schedules write when due) at most once, however often it is sent.
- * Serves `QueuePeerApi.appendTicks`.
- */
+/** Appends a batch of ticks at most once, however often it is sent. Serves `QueuePeerApi.appendTicks`. */
 export async function appendTicks(
   broker: BrokerContext,
   { id, batch: borrowed, isRetry, placedUnder }: TickBatch,
@@ -121,7 +115,7 @@ export function ledPartition({ partitions }: BrokerContext, id: PartitionId): Pa
 }
 
 /**
- * Searches the log for a batch of scheduled records that an earlier attempt may have appended.
+ * Searches the log for a batch of ticks that an earlier attempt may have appended.
  * @returns the offset of the batch, if the log has it.
  * @throws {ClusterError} while the batch is not committed.
  */
@@ -173,10 +167,7 @@ async function search(
   return found;
 }
 
-/**
- * Builds the retriable error for a search that cannot tell whether the log already has a batch of scheduled
- * records.
- */
+/** Builds the retriable error for a search that cannot tell whether the log already has a batch of ticks. */
 export function undecided({ topicName, id }: Partition, cause: string): ClusterError {
   return new ClusterError("OFFSET_NOT_AVAILABLE", `${topicName}-${id.partition} may have the records, but ${cause}`);
 }

@@ -13,8 +13,8 @@ import { cursorOf, type Intent, type Progress, searchedCodec, searchedKey } from
 const callsMax = 8;
 const retryMs = 250;
 /**
- * How many attempts to search a partition for scheduled records that a mirror or restore has copied must fail
- * before that is reported. The partitions of a promoted cluster take a few seconds to get their leaders.
+ * How many attempts to search a partition for copied ticks must fail before that is reported. The partitions
+ * of a promoted cluster take a few seconds to get their leaders.
  */
 const quietFailures = 40;
 
@@ -23,27 +23,21 @@ interface TopicSearch {
   sinceMs: number;
   /** By schedule name, the time up to which the schedule's stored progress covers its firings. */
   readonly cursors: Map<string, number>;
-  /** By partition, the stored batch of scheduled records that awaits delivery, and the first firing (tick) in it. */
+  /** By partition, the {@link Intent} that awaits delivery, and the first tick in it. */
   readonly intents: Map<number, { readonly intent: Intent; readonly first: FoundTick | undefined }>;
 }
 
 export interface SearchEvents {
-  /**
-   * Called when a schedule's topic has been searched for its records (ticks) that a mirror or restore has copied,
-   * so that the schedule may fire.
-   */
+  /** Called when a schedule's topic has been searched for its copied ticks, so that the schedule may fire. */
   searched(name: string): void;
   /**
-   * Called when a partition has been searched for a stored batch of scheduled records that still awaits delivery.
-   * If the partition has the batch already (`isWritten`), resolves once the stored copy is removed.
+   * Called when a partition has been searched for an {@link Intent}. If the partition has the batch already
+   * (`isWritten`), resolves once the intent is removed.
    */
   resume(intent: Intent, isWritten: boolean): Promise<void>;
   /** Called when a topic has been searched for copied schedule records, once for each of its partitions. */
   unblocked(id: PartitionId): void;
-  /**
-   * Called when the search of a partition for copied schedule records keeps failing, and so holds back these
-   * schedules.
-   */
+  /** Called when the search of a partition for copied ticks keeps failing, and so holds back these schedules. */
   blocked(id: PartitionId, names: Iterable<string>, cause: string): Promise<void>;
   /**
    * Whether the schedule was deleted, or has skipped its earlier firings, since its progress was at the time
@@ -55,20 +49,14 @@ export interface SearchEvents {
 }
 
 export class CopiedTicks {
-  /**
-   * Whether the cluster was promoted or restored since its topics were last searched in full for schedules'
-   * records (ticks) copied from the source cluster.
-   */
+  /** Whether the cluster was promoted or restored since its topics were last searched in full for copied ticks. */
   readonly needsSearch: boolean;
   readonly #context: ScheduleContext;
   readonly #table: HostedTable;
   readonly #promotedEpoch: number;
   readonly #searches = new Map<TopicId, TopicSearch>();
   readonly #unsearched = new Set<string>();
-  /**
-   * By schedule name, the schedule's records (ticks) that the search found to be copied from another cluster:
-   * their time range and count for each partition that has any, oldest first.
-   */
+  /** By schedule name, the time range and count of the copied ticks in each partition that has any, oldest first. */
   readonly #runs = new Map<string, TickRun[]>();
   readonly #calls = new Semaphore(callsMax);
 
@@ -80,10 +68,7 @@ export class CopiedTicks {
     this.needsSearch = this.#promotedEpoch !== (entry === undefined ? 0 : searchedCodec.decode(entry.value));
   }
 
-  /**
-   * Keeps a schedule from firing until its topic has been searched for records of it that a mirror or restore has
-   * copied.
-   */
+  /** Keeps a schedule from firing until its topic has been searched for its copied ticks. */
   addSchedule(schedule: Schedule, progress: Progress): void {
     const { name, spec } = schedule;
     const tickMs = schedule.nextTickMs(progress);
@@ -93,8 +78,8 @@ export class CopiedTicks {
   }
 
   /**
-   * Keeps a stored batch of scheduled records from being delivered until `search` has read its partition, because
-   * the source cluster may have written it under another producer id.
+   * Keeps an {@link Intent} from being delivered until `search` has read its partition, because the source
+   * cluster may have written it under another producer id.
    */
   addIntent(intent: Intent): void {
     const [first] = ticksOfBatch(this.#context.broker, intent.batch, 0);
@@ -106,18 +91,14 @@ export class CopiedTicks {
     return this.#unsearched.has(name);
   }
 
-  /**
-   * Returns the first range of a schedule's records (ticks) that a mirror or restore has copied, and that the
-   * schedule's stored progress does not cover.
-   */
+  /** Returns the first range of a schedule's copied ticks that its stored progress does not cover. */
   nextRun({ name, spec }: Schedule, progress: Progress): TickRun | undefined {
     return this.#runs.get(name)?.find(({ lastMs }) => lastMs > cursorOf(spec, progress));
   }
 
   /**
-   * Searches the topics for scheduled records that a mirror or restore has copied, and resolves once the
-   * schedules' stored progress covers them all. Until then, each broker that takes over the schedules searches
-   * again.
+   * Searches the topics for ticks that a mirror or restore has copied, and resolves once the schedules'
+   * stored progress covers them all. Until then, each broker that takes over the schedules searches again.
    */
   async search(events: SearchEvents): Promise<void> {
     const { broker } = this.#context;
@@ -176,8 +157,8 @@ export class CopiedTicks {
   }
 
   /**
-   * Reads one page of the scheduled records that a mirror or restore has copied to a partition. Retries until the
-   * leader responds, the partition is gone, or an operator has waived the search of an unreadable log.
+   * Reads one page of a partition's copied ticks. Retries until the leader responds, the partition is gone,
+   * or an operator has waived the search of an unreadable log.
    */
   async #readPage(
     query: TickQuery,

@@ -20,8 +20,7 @@ const pageBytes = 262_144;
 const noBytes = new Uint8Array();
 
 /**
- * Asks a partition's leader for one page of the schedule records (ticks) that a mirror or restore has copied
- * there, without retries.
+ * Asks a partition's leader for one page of copied ticks, without retries.
  * @throws as `QueuePeerApi.findTicks`
  */
 export function requestTicks(broker: BrokerContext, query: TickQuery, signal: AbortSignal): Promise<TickPage> {
@@ -42,10 +41,7 @@ function copiedEpochMax({ metadata }: BrokerContext, { topicId, partition }: Par
   return (topic.partitions.get(partition)?.leaderEpoch ?? 0) - epochMargin;
 }
 
-/**
- * Lists one page of the ticks (the records that schedules write when due) that a mirror or restore has copied to a
- * partition. Serves `QueuePeerApi.findTicks`.
- */
+/** Lists one page of the ticks that a mirror or restore has copied to a partition. Serves `QueuePeerApi.findTicks`. */
 export async function findTicks(
   broker: BrokerContext,
   { id, sinceMs, fromOffset }: TickQuery,
@@ -79,10 +75,7 @@ export async function findTicks(
   return { ticks, nextOffset: read.nextOffset, more: read.nextOffset < end };
 }
 
-/**
- * Lists the schedule firings (ticks) in a batch that a scheduler has built. Manual runs and other batches have
- * none.
- */
+/** Lists the ticks in a batch that a scheduler has built. Manual runs and other batches have none. */
 export function ticksOfBatch({ compression, clock }: BrokerContext, bytes: Uint8Array, at: number): FoundTick[] {
   if (producerIdOf(bytes, at) < 0 || isTransactional(attributesOf(bytes, at))) return [];
   const ticks: FoundTick[] = [];

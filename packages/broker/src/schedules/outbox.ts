@@ -27,8 +27,8 @@ import {
 const firstBackoffMs = 50;
 const backoffMsMax = 2_000;
 /**
- * How many attempts to deliver a batch of scheduled records must fail before that is reported. A change of leader
- * fails an attempt or two.
+ * How many attempts to deliver an {@link Intent} must fail before that is reported. A change of leader fails
+ * an attempt or two.
  */
 const quietFailures = 3;
 const sequencesMax = 10_000;
@@ -87,8 +87,8 @@ export class Outbox {
   }
 
   /**
-   * Finishes a batch of scheduled records with the partition's next sequence numbers, and returns it in the form
-   * that is stored until delivery. If the result is not stored, call `retireProducer`.
+   * Finishes a batch with the partition's next sequence numbers, and returns it as an {@link Intent}. If the
+   * intent is not stored, call `retireProducer`.
    */
   intentOf(id: PartitionId, records: BatchBuilder): Intent {
     const key = partitionKey(id);
@@ -98,8 +98,8 @@ export class Outbox {
   }
 
   /**
-   * Sends a stored batch of scheduled records to its partition. Retries until the batch is written or abandoned,
-   * or this broker no longer runs the schedules.
+   * Sends an {@link Intent} to its partition. Retries until the batch is written or abandoned, or this broker
+   * no longer runs the schedules.
    */
   deliver(intent: Intent, isRetry: boolean): void {
     if (this.#sequences.size > sequencesMax) this.retireProducer();
@@ -144,8 +144,8 @@ export class Outbox {
   }
 
   /**
-   * Removes a stored batch of scheduled records that its partition is known to hold already. Retries for as long
-   * as this broker runs the schedules.
+   * Removes an {@link Intent} whose batch is known to be in its partition already. Retries for as long as
+   * this broker runs the schedules.
    */
   async discard(intent: Intent): Promise<void> {
     while (await this.#remove(intent).catch(failureOf))
@@ -162,8 +162,8 @@ export class Outbox {
   }
 
   /**
-   * Rebuilds a stored batch of scheduled records with a new producer id and timestamp, because its partition lacks
-   * it and rejects it as it is.
+   * Rebuilds an {@link Intent} with a new producer id and timestamp, because its partition lacks it and
+   * rejects it as it is.
    */
   async #reissue(stale: Intent): Promise<Intent> {
     const { clock, compression, producerIds } = this.#context.broker;

@@ -39,16 +39,10 @@ const retryMsMax = 10_000;
  * leader or controller can take this long.
  */
 const quietStallMs = 5_000;
-/**
- * The most schedules that fire in one write to the internal key-value store. Each adds up to two changes to the
- * write.
- */
+/** The most schedules that fire in one catalog write. Each adds up to two changes to the write. */
 const schedulesPerWriteMax = 450;
 const ticksPerWriteMax = 2_000;
-/**
- * The size of scheduled records at which one write to the internal key-value store takes no more schedules. No
- * batch of scheduled records exceeds it either.
- */
+/** The size of ticks, in bytes, at which one catalog write takes no more schedules. No batch exceeds it either. */
 const writeBytesTarget = 524_288;
 
 interface Loaded {
@@ -58,10 +52,7 @@ interface Loaded {
   readonly bytes: number;
 }
 
-/**
- * The due schedules' records and updated progress, which are collected for one write to the internal key-value
- * store.
- */
+/** The due schedules' records and updated progress, which are collected for one catalog write. */
 interface Firing {
   readonly nowMs: number;
   readonly progress: Map<string, Progress>;
@@ -79,10 +70,7 @@ export class Scheduler implements CatalogService {
   readonly #loaded = new Map<string, Loaded>();
   readonly #copied: CopiedTicks;
   readonly #due = new DueTimes();
-  /**
-   * By `partitionKey`, the due schedules that wait until that partition's previous batch of scheduled records is
-   * delivered.
-   */
+  /** By `partitionKey`, the due schedules that wait until that partition's previous intent is delivered. */
   readonly #waiting = new Map<string, Set<string>>();
   readonly usage: Usage = new Usage((key) => this.#table.get(key) !== undefined);
   #timer: Timer | undefined;
@@ -278,8 +266,8 @@ export class Scheduler implements CatalogService {
   }
 
   /**
-   * Stores the due schedules' records and progress in one write to the internal key-value store. It reads and
-   * writes in one event loop turn, so that no other write comes in between.
+   * Stores the due schedules' records and progress in one catalog write. It reads and writes in one event
+   * loop turn, so that no other write comes in between.
    */
   async #fire(): Promise<void> {
     const { broker, ticks } = this.#context;

@@ -63,7 +63,10 @@ export function cursorOf({ sinceMs }: Pick<Spec, "sinceMs">, { lastTickMs, lastM
   return Math.max(sinceMs, lastTickMs, lastMissedTickMs);
 }
 
-/** A stored batch of scheduled records that already count as written, and must reach their partition exactly once. */
+/**
+ * A stored batch of ticks (the records that schedules write when due). They already count as written, and
+ * must reach their partition exactly once.
+ */
 export interface Intent extends PartitionId {
   readonly batch: Uint8Array;
 }

@@ -80,9 +80,9 @@ export class JobBatches {
   }
 
   /**
-   * Decides how to send the acquired records in `runs[start]` to `runs[end - 1]`, which come from one
-   * batch: as that whole "stored" batch, as a "slice" of it, or "encoded" into a new batch. A whole batch
-   * can include records that were not acquired, whose size is deducted from `#spareBytes`.
+   * Chooses the {@link BatchForm} of the acquired records in `runs[start]` to `runs[end - 1]`, which come
+   * from one batch. A whole batch can include records that were not acquired, whose size is deducted from
+   * `#spareBytes`.
    */
   #chooseForm(runs: readonly RecordRun[], start: number, end: number): BatchForm {
     const { bytes, recordsBytes } = runs[start]!.batch;

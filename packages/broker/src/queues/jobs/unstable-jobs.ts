@@ -76,10 +76,7 @@ export async function awaitStableJobs(context: QueueContext, led: LedPartition, 
   }
 }
 
-/**
- * Returns the criteria that select the records at exactly these offsets, for a wait until the last stable offset
- * has passed them (`awaitStableJobs`).
- */
+/** Returns the criteria for {@link awaitStableJobs} that select the records at exactly these offsets. */
 export function recordsAt(offsets: readonly number[]): WantedRecords {
   return {
     subject: `offsets ${offsets}`,
@@ -90,8 +87,8 @@ export function recordsAt(offsets: readonly number[]): WantedRecords {
 }
 
 /**
- * Returns the criteria that select the records below `end` whose jobs are in one of these states at `nowMs`, for a
- * wait until the last stable offset has passed them (`awaitStableJobs`).
+ * Returns the criteria for {@link awaitStableJobs} that select the records below `end` whose jobs are in one
+ * of these states at `nowMs`.
  */
 export function jobsInStates(states: PurgeRequest["states"], end: number, nowMs: number): WantedRecords {
   const stateOf = (run: RecordRun): JobState => (toJob(run, Infinity, nowMs).isDelayed ? "delayed" : "ready");

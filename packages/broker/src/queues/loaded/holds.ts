@@ -15,16 +15,12 @@ import type { LoadedQueue } from "./loaded-queue.ts";
 export interface Hold {
   readonly memberId: string;
   /**
-   * The sequence number that the member gave the subscription which keeps its locks alive. Only a
-   * subscription with a higher number may replace it, so that a delayed request cannot displace a newer
-   * one.
+   * The sequence number that the member gave the subscription. Only a subscription with a higher number may
+   * replace it, so that a delayed request cannot displace a newer one.
    */
   readonly generation: number;
   readonly queues: LoadedQueue[];
-  /**
-   * Ends the subscription that keeps the member's locks from expiring. The implementation must call
-   * `Holds.delete`.
-   */
+  /** Ends the subscription. The implementation must call `Holds.delete`. */
   end(error: ClusterError): void;
 }
 
@@ -37,17 +33,15 @@ export interface Hold {
 const goneMembersMax = 32;
 
 /**
- * Tracks the subscriptions that keep their members' job locks from expiring (holds) in this broker's queues. A
- * hold lasts from `add` until its subscription closes, a later one replaces it, its node is fenced, or one of its
- * queues is unloaded.
+ * Tracks each {@link Hold} in this broker's queues. A hold lasts from `add` until its subscription closes, a
+ * later one replaces it, its node is fenced, or one of its queues is unloaded.
  */
 export class Holds {
   readonly #broker: BrokerContext;
   readonly #loadedQueues: () => readonly LoadedQueue[];
   /**
-   * By queue and member id, the open subscription that keeps the member's locks from expiring.
-   * Invariant: a member has at most one per queue, or the end of an old subscription would let the locks
-   * of its new one expire.
+   * The holds, by queue and member id. Invariant: a member has at most one per queue, or the end of an old
+   * subscription would let the locks of its new one expire.
    */
   readonly #byQueue = new Map<LoadedQueue, Map<string, Hold>>();
   /**
@@ -65,8 +59,7 @@ export class Holds {
   }
 
   /**
-   * Keeps a member's locks in `queue` from expiring while the subscription that `hold` stands for is
-   * open. Ends any earlier subscription that did so for the same member and queue.
+   * Adds a member's {@link Hold} on `queue`, and ends any earlier hold of the same member on that queue.
    * @throws {ClusterError} if the member has a later subscription or is a fenced node, or the queue is
    *   unloaded.
    */

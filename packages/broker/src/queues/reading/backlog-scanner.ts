@@ -17,10 +17,7 @@ import { scanHeaders } from "./header-scan.ts";
  * far as this scanner has found a reason to. The scanner stores nothing, and runs one read at a time.
  */
 export class BacklogScanner {
-  /**
-   * The offset after the last record with a priority above 0 that the search of the queue's unread records has
-   * found.
-   */
+  /** The offset after the last record with a priority above 0, among the unread records searched so far. */
   priorityEnd = 0;
   /** The offset after the last record that cancels a job, among the unread records searched so far. */
   cancelEnd = 0;
@@ -37,9 +34,9 @@ export class BacklogScanner {
   #reading: Promise<void> | undefined;
 
   /**
-   * Creates a scanner that searches a queue's unread records for priorities and expiry times.
-   * @param tag returns the header and value that the group's filter selects, or undefined unless the
-   *   filter selects records by just one header value.
+   * Creates the scanner of one queue partition.
+   * @param tag returns the header and value that the group's filter selects, or undefined unless the filter
+   *   selects records by just one header value.
    */
   constructor(context: QueueContext, place: QueuePlace, readOffset: () => number, tag: () => JobTag | undefined) {
     this.#tag = tag;
@@ -74,10 +71,7 @@ export class BacklogScanner {
     return this.#expiries.end > this.#readOffset() ? this.#expiries.firstMs : Number.POSITIVE_INFINITY;
   }
 
-  /**
-   * Restarts the search for priorities and expiry times from the queue's read position. Call after a
-   * reset or a change of the group's filter.
-   */
+  /** Restarts the search from the queue's read position. Call after a reset or a change of the group's filter. */
   restart(): void {
     this.#position = 0;
   }

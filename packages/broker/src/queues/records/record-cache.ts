@@ -37,32 +37,23 @@ const bulkPagesMax = 128;
 interface Page {
   readonly bytes: number;
   /**
-   * The cached records of one log read. Eviction empties this list, because V8 can keep an object that
-   * was deleted from a `Set` alive until a full garbage collection, and with it the records' buffer.
+   * The page's records. Eviction empties this list, because V8 can keep an object that was deleted from a
+   * `Set` alive until a full garbage collection, and with it the records' buffer.
    */
   runs: readonly RecordRun[];
-  /**
-   * The buffers that hold the records of one cached log read. They are released to the buffer pool when
-   * the read is evicted from the cache.
-   */
+  /** The buffers that hold the page's records. Eviction releases them to the buffer pool. */
   chunks: readonly Uint8Array[];
-  /**
-   * The map from offsets to cached records for this page's whole queue partition. Evicting the page (the
-   * records of one log read) removes the page's offsets from this map.
-   */
+  /** The cache entries of the page's whole queue partition. Eviction removes the page's offsets from this map. */
   readonly entries: OffsetMap<Entry>;
   recordCount: number;
   /**
-   * How many records of this page (one log read) are still cached. The count falls as delivered or
-   * finished jobs' records are dropped. At 0 the page is evicted, which frees its buffers.
+   * How many of the page's records are still cached. The count falls as delivered or finished jobs' records
+   * are dropped. At 0 the page is evicted, which frees its buffers.
    */
   cachedCount: number;
 }
 
-/**
- * What the cache keeps for an offset: the group of consecutive records that includes it, and the log read
- * that they came from. All offsets of the group share one such object.
- */
+/** What the cache keeps for an offset: its {@link RecordRun} and {@link Page}. All offsets of a run share one entry. */
 interface Entry {
   readonly run: RecordRun;
   readonly page: Page;
@@ -92,8 +83,8 @@ export class RecordCacheBudget {
   }
 
   /**
-   * Charges the records of a new log read (a page) to the cache's memory limit, and evicts the oldest
-   * pages until they fit. The new page stays even if it exceeds the limit by itself.
+   * Charges a new {@link Page} to the cache's memory limit, and evicts the oldest pages until it fits. The
+   * new page stays even if it exceeds the limit by itself.
    */
   add(page: Page): void {
     this.#bytes += page.bytes;

@@ -57,7 +57,7 @@ const noBatch: StoredBatch = { bytes: new Uint8Array(0), recordsBytes: undefined
 export class RecordRun implements JobSource {
   // This is a class because V8 would allocate such an object literal in the old generation.
 
-  /** The offset of the first of these consecutive records. */
+  /** The offset of the run's first record. */
   readonly offset: number;
   /** The number of consecutive records that this object covers. It grows while their batch is being read. */
   count = 1;
@@ -69,7 +69,7 @@ export class RecordRun implements JobSource {
   readonly #index: number;
 
   /**
-   * Starts a group of consecutive records with its first record.
+   * Starts a run with its first record.
    * @param index which record of the buffer `records` that is, counting from 0.
    */
   constructor(records: EncodedRecords, index: number, first: Omit<JobSource, "count">, defect?: RecordDefect) {
@@ -96,10 +96,7 @@ export class RecordRun implements JobSource {
     return this.#bytesOf(this.offset, this.count);
   }
 
-  /**
-   * How many of these consecutive records, from `offset` on, fit within `countMax` records and
-   * `bytesMax` bytes.
-   */
+  /** How many of the run's records, from `offset` on, fit within `countMax` records and `bytesMax` bytes. */
   countWithin(offset: number, countMax: number, bytesMax: number): number {
     const limit = Math.min(countMax, this.end - offset);
     if (this.#bytesOf(offset, limit) <= bytesMax) return limit;
@@ -108,10 +105,7 @@ export class RecordRun implements JobSource {
     return count;
   }
 
-  /**
-   * Returns those of these consecutive records whose offsets are in [offset, end). One of the records
-   * must be at `offset`, and `end` must be above it.
-   */
+  /** Returns the run's records in [offset, end). One of them must be at `offset`, and `end` must be above it. */
   slice(offset: number, end: number): RecordRun {
     if (offset === this.offset && end >= this.end) return this;
     invariant(this.offset <= offset && offset < Math.min(end, this.end), "a slice lies outside its run of records");
@@ -129,10 +123,7 @@ export class RecordRun implements JobSource {
     return runs;
   }
 
-  /**
-   * Copies the first of these consecutive records into a buffer of its own, so that it does not keep a
-   * whole log read in memory.
-   */
+  /** Copies the run's first record into a buffer of its own, so that it does not keep a whole log read in memory. */
   copy(): RecordRun {
     const { offset, timestamp, keyHash } = this;
     const copyOf = (bytes: Uint8Array) => new Uint8Array(bytes);

@@ -8,23 +8,20 @@ import type { Partition } from "@varve/partition";
 import type { BrokerContext } from "../../context.ts";
 import type { LocalFinding } from "../../health-sources.ts";
 
-/**
- * The table, in the cluster's internal key-value store, of topics whose retention is suspended for
- * delayed jobs. The key is a topic id, and only the expiry matters.
- */
+/** The catalog table of {@link DelayHolds}. The key is a topic id, and only the expiry matters. */
 const table: CatalogTable = { name: "retention-holds", shardBy: "table", entriesMax: 100_000, bytesMax: 16_777_216 };
 
 /**
- * Suspends the retention of a topic that has a delayed job but no queue yet, or the job's record could
- * be deleted before it is due. The suspension is kept in the cluster's internal key-value store (the
- * catalog). It applies until it expires or a queue reads the topic.
+ * Suspends the retention of a topic that has a delayed job but no queue yet, or the job's record could be
+ * deleted before it is due. The suspension (a hold) is kept in the catalog. It applies until it expires or a
+ * queue reads the topic.
  */
 export class DelayHolds {
   readonly #broker: BrokerContext;
   readonly #catalog: CatalogApi;
   /**
-   * The partitions that kept expired records at their last retention check, because the topic has delayed
-   * jobs but no queue yet. Each value is the Unix time at which retention resumes.
+   * The partitions that a hold made keep expired records at their last retention check, each with the Unix
+   * time at which retention resumes.
    */
   readonly #held = new Map<Partition, number>();
 
@@ -38,9 +35,9 @@ export class DelayHolds {
   }
 
   /**
-   * Suspends a topic's retention until at least the Unix time `untilMs`, so that its delayed jobs are
-   * not deleted before they are due. The suspension applies only while no queue reads the topic.
-   * @throws {ClusterError} if the internal key-value store that keeps suspensions is unavailable.
+   * Extends a topic's hold until at least the Unix time `untilMs`. The hold applies only while no queue reads
+   * the topic.
+   * @throws {ClusterError} if the catalog is unavailable.
    */
   async extend(topicId: TopicId, untilMs: number, signal: AbortSignal): Promise<void> {
     let current = this.mayExist ? await this.#catalog.get(table, topicId, signal) : undefined;
@@ -53,9 +50,9 @@ export class DelayHolds {
   }
 
   /**
-   * Whether a partition that no queue reads must keep its expired records, because its topic has
-   * delayed jobs.
-   * @throws {ClusterError} if the internal key-value store that lists such topics cannot be read.
+   * Whether a partition that no queue reads must keep its expired records, because its topic has delayed
+   * jobs.
+   * @throws {ClusterError} if the catalog cannot be read.
    */
   async holds(partition: Partition, signal: AbortSignal): Promise<boolean> {
     const entry = this.mayExist ? await this.#catalog.get(table, partition.id.topicId, signal) : undefined;

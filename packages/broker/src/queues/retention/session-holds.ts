@@ -24,14 +24,11 @@ import { type SessionLimit, SessionQueries } from "./session-queries.ts";
  * this topic does not exist.
  */
 const mqttTopicName = "mqtt";
-/**
- * How long the offsets that offline MQTT sessions keep from retention are cached. One read of the internal
- * key-value store serves all partitions for this long.
- */
+/** How long the MQTT sessions' holds are cached. One read of the catalog serves all partitions for this long. */
 const freshMs = 1_000;
 /**
- * The timeout for reading which offsets offline MQTT sessions keep from retention. Every topic's retention waits
- * for the read, so an outage of the internal key-value store must delay it only briefly.
+ * The timeout for reading the MQTT sessions' holds. Every topic's retention waits for the read, so an outage
+ * of the catalog must delay it only briefly.
  */
 const readTimeoutMs = 2_000;
 const retryAfterMs = 10_000;

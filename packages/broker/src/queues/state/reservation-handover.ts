@@ -18,10 +18,7 @@ import type { StateWriter } from "./state-writer.ts";
  */
 const lastWriteMsMax = 1_000;
 
-/**
- * The view of a loaded queue partition that `ReservationHandover` needs to lock and free jobs that may have been
- * delivered without stored locks. `LoadedQueue` implements it.
- */
+/** The view of a `LoadedQueue` that {@link ReservationHandover} needs to lock and free reserved jobs. */
 interface ReservingQueue {
   readonly place: QueuePlace;
   readonly jobs: JobQueue;
@@ -84,9 +81,8 @@ export class ReservationHandover {
   }
 
   /**
-   * Gives up the range of unread offsets whose jobs this leader may deliver before storing their locks,
-   * and stores that change. Otherwise the next leader would assume that those jobs were delivered and
-   * lock them, and they would wait until the locks expire.
+   * Gives up the reserved, unread offsets, and stores that change. Otherwise the next leader would lock their
+   * jobs, which would wait until the locks expire.
    */
   async end(): Promise<void> {
     this.#reservation.withdraw();

@@ -42,35 +42,20 @@ interface UnstoredDeliveries {
 
 const unstoredByLeadership = new WeakMap<Leadership, UnstoredDeliveries>();
 
-/**
- * Describes a write of queue state that marks a range of unread offsets as possibly delivered. Once the
- * write is durable, the leader may deliver the jobs in that range before storing their locks.
- */
+/** Describes a write of queue state that carries a {@link Reservation}, which is usable once the write is durable. */
 export interface ReservingWrite {
-  /**
-   * The next offset that the queue will read, as stored by this write. The range of offsets that the
-   * write allows to be delivered without stored locks starts here.
-   */
+  /** The next offset that the queue will read, as stored by this write. The reserved range starts here. */
   readonly readOffset: number;
-  /**
-   * The exclusive end of the offsets that this write allows to be delivered without stored locks; 0 if it
-   * allows none.
-   */
+  /** The exclusive end of the offsets that this write reserves; 0 if it reserves none. */
   readonly end: number;
   /**
-   * Who may receive jobs before their locks are stored: the hash of one member id, or `unknownOwner` for
-   * any SDK worker.
+   * The consumer that the offsets are reserved for: the hash of one member id, or `unknownOwner` for any SDK
+   * worker.
    */
   readonly owner: number;
-  /**
-   * The `JobQueue.bookkeeping` object that this write stores: the queue's counters, and the range of offsets
-   * that may be delivered without stored locks.
-   */
+  /** The `JobQueue.bookkeeping` object that this write stores: the queue's counters, and the reserved range. */
   readonly bookkeeping: JobQueue["bookkeeping"];
-  /**
-   * The monotonic time at which the write was sent. The write lets the leader deliver jobs without stored
-   * locks for `reservationLeaseMs` from this time.
-   */
+  /** The monotonic time at which the write was sent. Its reservation is usable for `reservationLeaseMs` from then. */
   readonly sentMs: number;
 }
 
@@ -104,10 +89,7 @@ export class Reservation {
   readonly #unstored: UnstoredDeliveries;
   /** The first offset of this leader's epoch. No earlier leader can have delivered a record at or above it. */
   readonly #epochStart: number;
-  /**
-   * The consumer that the last durable state write allows to receive jobs before their locks are stored:
-   * the hash of its member id, or `unknownOwner` for any SDK worker.
-   */
+  /** The {@link ReservingWrite.owner} of the last durable state write. */
   #owner: number = unknownOwner;
   /**
    * The first offset that may be delivered before its lock is stored. After a crash, the next leader
@@ -124,8 +106,8 @@ export class Reservation {
    */
   #usableEnd = 0;
   /**
-   * The monotonic time at which this leader must stop delivering jobs before their locks are stored,
-   * since another leader may have taken over. Each durable state write extends it.
+   * The monotonic time at which this leader must stop using the reservation, since another leader may have
+   * taken over. Each durable state write extends it.
    */
   #leaseEndMs = 0;
   /**
@@ -135,16 +117,11 @@ export class Reservation {
    */
   #storedBookkeeping: JobQueue["bookkeeping"] | undefined;
   /**
-   * The monotonic time until which the leader keeps reserving offsets whenever it stores the queue's
-   * state. Jobs at reserved offsets can be delivered before their locks are stored. The time is
-   * extended whenever a consumer that can use this shortcut acquires jobs.
+   * The monotonic time until which each state write reserves offsets. It is extended whenever an eligible
+   * consumer acquires jobs.
    */
   #wantedUntilMs = 0;
-  /**
-   * The consumer that may receive jobs before their locks are stored, once the queue's state has next
-   * been written: the hash of its member id, or `unknownOwner` for any SDK worker. It is the last
-   * consumer for which such a delivery was attempted.
-   */
+  /** The {@link ReservingWrite.owner} of the next state write: the last consumer that tried to use the reservation. */
   #wantedOwner: number = unknownOwner;
   /**
    * The offset after the jobs that may have been delivered without stored locks before this queue was
@@ -167,9 +144,8 @@ export class Reservation {
   }
 
   /**
-   * Whether offsets are reserved for delivery without stored locks, beyond those that consumers may
-   * already have received. If this leader crashed now, the next would lock the jobs at those offsets
-   * needlessly.
+   * Whether offsets are reserved beyond those that consumers may already have received. If this leader
+   * crashed now, the next would lock the jobs at those offsets needlessly.
    */
   get isOpen(): boolean {
     return this.#jobs.bookkeeping.reservedEnd > this.neededEnd;
@@ -211,10 +187,7 @@ export class Reservation {
     return this.#inheritedEnd;
   }
 
-  /**
-   * Stops delivering jobs before their locks are stored, until a later state write is durable. Call when
-   * the queue's position is reset.
-   */
+  /** Makes the reservation unusable until a later state write is durable. Call when the queue's position is reset. */
   reset(): void {
     this.#unstored.ends.delete(this.#groupId);
     this.#inheritedEnd = 0;
@@ -274,26 +247,24 @@ export class Reservation {
   }
 
   /**
-   * Gives up the unread offsets that are reserved for delivery without stored locks, so that the next
-   * leader does not lock their jobs needlessly. It takes effect when the queue's state is next stored,
-   * unless another such delivery is attempted first.
+   * Gives up the reserved, unread offsets, so that the next leader does not lock their jobs needlessly. It
+   * takes effect at the next state write, unless a consumer tries to use the reservation first.
    */
   withdraw(): void {
     this.#wantedUntilMs = 0;
   }
 
   /**
-   * Whether offsets are still reserved for delivery without stored locks, although no consumer has needed
-   * that for `reservationLeaseMs`. A state write should then free them, or a crash would lock their jobs
-   * needlessly.
+   * Whether offsets are still reserved, although no consumer has needed them for `reservationLeaseMs`. A
+   * state write should then free them, or a crash would lock their jobs needlessly.
    */
   hasLapsed(nowMs: number): boolean {
     return this.isOpen && nowMs >= this.#wantedUntilMs;
   }
 
   /**
-   * Decides which offsets the next state write reserves for delivery without stored locks, and puts that
-   * range into `JobQueue.bookkeeping`. Call just before the state is encoded.
+   * Decides which offsets the next state write reserves, and puts that range into `JobQueue.bookkeeping`.
+   * Call just before the state is encoded.
    * @param isDrained whether no job is waiting. A backlog is never reserved, since a crash would leave it
    *   locked.
    * @returns what to pass to `stored` once the write is durable.
@@ -335,10 +306,9 @@ function hasKey({ recordRuns }: LockedRange): boolean {
 }
 
 /**
- * Whether a queue's settings allow delivering jobs before their locks are stored. They do not if expired
- * locks count as attempts, since a crash would charge jobs that were never delivered. Nor do they with
- * paused keys or limits on rate or concurrency, which the next leader can enforce only if it knows every
- * delivery.
+ * Whether a queue's settings allow a {@link Reservation}. They do not if expired locks count as attempts,
+ * since a crash would charge jobs that were never delivered. Nor do they with paused keys or limits on rate
+ * or concurrency, which the next leader can enforce only if it knows every delivery.
  */
 function allowsReservation(settings: QueueSettings): boolean {
   return (

@@ -31,31 +31,26 @@ export interface IsolatedConsumer {
    */
   readonly suspectFrom: number;
   /**
-   * Whether the consumer needs its jobs in queue order. To find a job that crashes consumers, the node
-   * first delivers the candidates one at a time, and then mixes them into different batches. The
-   * second step reorders jobs, so with this flag it starts only after a wait of `rotationMs`.
+   * Whether the consumer needs its jobs in queue order. A {@link Separation} reorders jobs, so with this flag
+   * it starts only after a wait of `rotationMs`.
    */
   readonly keepsOrder?: boolean;
   /**
-   * Whether the consumer may have several unacknowledged jobs with the same key. To find a job that
-   * crashes consumers, the node may delay some jobs while it delivers later ones. With this flag it
-   * does not do so for jobs with a key, which must stay in order.
+   * Whether the consumer may have several unacknowledged jobs with the same key. With this flag, a suspect
+   * that has a key is never delayed behind later jobs, since a key's jobs must stay in order.
    */
   readonly followsKeys?: boolean;
   wake(): void;
 }
 
 /**
- * A period in which ordinary deliveries pause, so that a job suspected of crashing consumers can run
- * alone and a crash can be blamed on it. The consumer is either waiting for that job or running it.
+ * A period in which ordinary deliveries pause, so that a {@link Suspect} can run alone and a crash can be
+ * blamed on it. The consumer is either waiting for that job or running it.
  */
 interface IsolationPeriod {
   readonly consumer: IsolatedConsumer;
   readonly timer: Timer;
-  /**
-   * The job that is running alone, to test whether it crashes its consumer. Undefined until it has been
-   * delivered.
-   */
+  /** The suspect that is running alone. Undefined until it has been delivered. */
   readonly running: { readonly suspect: Suspect; readonly location: HeldJob } | undefined;
 }
 
@@ -78,37 +73,33 @@ export class Isolation {
   #unsettled = 0;
   #period: IsolationPeriod | undefined;
   /**
-   * The jobs that are suspected of crashing consumers, but caused no crash when they were delivered
-   * alone. The node keeps them locked and undelivered, so that the next suspected job in the queue can
-   * be tested. They are requeued when that test (`#period`) ends.
+   * The suspects that caused no crash when they were delivered alone. The node keeps them locked and
+   * undelivered, so that the queue's next suspect can be tested. They are requeued when that test (`#period`)
+   * ends.
    */
   readonly #setAside = new Map<HeldJob, Suspect>();
-  /**
-   * The consumers whose deliveries are paused so that a suspected poison job can run alone. They are
-   * woken when the pause ends.
-   */
+  /** The consumers whose deliveries are paused for an {@link IsolationPeriod}. They are woken when it ends. */
   readonly #withheld = new Set<IsolatedConsumer>();
   /**
-   * The consumer whose last job was suspected of crashing consumers. The next jobs may be suspected too
-   * and have to run alone, so this consumer gets one job at a time.
+   * The consumer whose last job was a suspect. The next jobs may be suspects too and have to run alone, so
+   * this consumer gets one job at a time.
    */
   #limitedToOneJob: IsolatedConsumer | undefined;
   /**
-   * Whether the node has given up delivering suspected poison jobs to this client one at a time. Set
-   * for good once such a test times out without an ack, since more tests would only stall the client.
+   * Whether the node has given up delivering suspects to this client one at a time. Set for good once such a
+   * test times out without an ack, since more tests would only stall the client.
    */
   #isDisabled = false;
   /**
-   * The latest inconclusive test of a job that is suspected of crashing consumers: it was the
-   * consumer's only job for at least `rotationMs`, and neither an ack nor a crash followed. The
-   * consumer may just have been waiting for a full batch. So a crash still counts against the job for
-   * `forMs` after normal deliveries resume, which they did at the monotonic time `atMs`.
+   * The latest inconclusive test of a suspect: it was the consumer's only job for at least `rotationMs`, and
+   * neither an ack nor a crash followed. The consumer may just have been waiting for a full batch. So a crash
+   * still counts against the job for `forMs` after normal deliveries resume, which they did at the monotonic
+   * time `atMs`.
    */
   #lastTimeout: { readonly suspect: Suspect; readonly atMs: number; readonly forMs: number } | undefined;
   /**
-   * The fallback search for the job that crashes a consumer, which spreads the suspected jobs over
-   * different batches. It starts when delivering them one at a time has timed out, as with a consumer
-   * that waits for a full batch.
+   * The fallback search, which starts when delivering suspects one at a time has timed out, as with a
+   * consumer that waits for a full batch.
    */
   #separation: Separation | undefined;
   /**
@@ -126,9 +117,8 @@ export class Isolation {
   }
 
   /**
-   * Returns how many jobs the consumer may receive now, out of the `credit` that it asks for. That is at
-   * most one while jobs suspected of crashing consumers are being delivered alone, to find the one at
-   * fault.
+   * Returns how many jobs the consumer may receive now, out of the `credit` that it asks for. That is at most
+   * one while suspects are being delivered alone.
    */
   limit(consumer: IsolatedConsumer, credit: number): number {
     this.#separation?.noteCredit(consumer.loop.held, credit);
@@ -197,8 +187,8 @@ export class Isolation {
   }
 
   /**
-   * Removes a consumer that wants no more jobs, and requeues the jobs that were withheld from it in the
-   * search for a job that crashes consumers. The consumer may still acknowledge the jobs that it has.
+   * Removes a consumer that wants no more jobs, and requeues the suspects that were withheld from it. The
+   * consumer may still acknowledge the jobs that it has.
    */
   leave(consumer: IsolatedConsumer): void {
     this.#separation?.giveBack();

@@ -43,8 +43,8 @@ export class KeyFollower {
   }
 
   /**
-   * Decides again, in the next turn, whether to ask the leader for more jobs with the keys that the consumer is
-   * working on. Call it when the consumer's credit or unacknowledged jobs change.
+   * Decides again, in the next turn, whether to acquire. Call it when the consumer's credit or unacknowledged
+   * jobs change.
    */
   wake(): void {
     if (this.#isUpdateDue || (this.#last.size === 0 && this.#reader === undefined)) return;

@@ -19,22 +19,18 @@ import type { Crash, Suspect } from "./suspects.ts";
  */
 export class Separation {
   /**
-   * When the node last doubled the number of suspected poison jobs that a consumer may get together, in
-   * monotonic milliseconds. It does so when the consumer seems to be waiting for a fuller batch.
+   * When the node last doubled the number of suspects that a consumer may get together, in monotonic
+   * milliseconds. It does so when the consumer seems to be waiting for a fuller batch.
    */
   widenedMs: number = Number.NEGATIVE_INFINITY;
   readonly #clock: Clock;
   /**
-   * The queues whose consumer can take no more jobs at the moment. This object withholds jobs to find
-   * the one that crashes a consumer, and withholds fewer if the consumer seems to be waiting for them.
-   * A consumer that is full is not waiting, so these queues do not count for that.
+   * The queues whose consumer can take no more jobs at the moment. A full consumer is not waiting for
+   * withheld jobs, so these queues are no reason to withhold fewer.
    */
   readonly #withoutCredit = new WeakSet<HeldJobs>();
   readonly #waitMs: number;
-  /**
-   * The delivered, unacknowledged jobs that may have caused an earlier consumer crash, each with its
-   * latest crash.
-   */
+  /** The delivered, unacknowledged suspects, each with its latest crash. */
   readonly #running = new Map<HeldJob, { readonly suspect: Suspect; readonly crash: Crash }>();
   /**
    * For each earlier consumer crash, how many of the jobs that it interrupted are now running again;
@@ -43,19 +39,16 @@ export class Separation {
    */
   readonly #counts = new Map<Crash, number>();
   /**
-   * The jobs that are withheld from the consumer while other jobs from the same consumer crash run, so
-   * that a new crash points to one job. They stay locked, so that the node can acquire the jobs behind
-   * them.
+   * The suspects that are withheld while others from the same crash run, so that a new crash points to one
+   * job. They stay locked, so that the node can acquire the jobs behind them.
    */
   readonly #setAside = new Map<HeldJob, { readonly queue: HeldJobs; readonly crash: Crash }>();
   #jobsPerCrashMax = 1;
   #timer: Timer | undefined;
 
   /**
-   * Starts a search for the job that crashes a consumer. The jobs that a crash interrupted are
-   * redelivered in different batches, so some are withheld while others run.
-   * @param waitMs how long to wait for the ack of such a running job before the withheld jobs are
-   *   requeued.
+   * Starts a search for the job that crashes a consumer.
+   * @param waitMs how long to wait for the ack of a running suspect before the withheld jobs are requeued.
    */
   constructor(clock: Clock, waitMs: number) {
     this.#clock = clock;
@@ -63,8 +56,8 @@ export class Separation {
   }
 
   /**
-   * Records whether a queue's consumer can take more jobs (`credit` above 0). If it can, it may be
-   * waiting for a full batch, so this object gradually withholds fewer suspected poison jobs from it.
+   * Records whether a queue's consumer can take more jobs (`credit` above 0). If it can, it may be waiting
+   * for a full batch, so this object gradually withholds fewer suspects from it.
    */
   noteCredit(queue: HeldJobs, credit: number): void {
     if (credit > 0) this.#withoutCredit.delete(queue);
@@ -72,8 +65,7 @@ export class Separation {
   }
 
   /**
-   * Withholds a job that may have caused a consumer crash, if the consumer already has as many jobs from
-   * that crash as are allowed. Running them apart shows which one is at fault.
+   * Withholds a {@link Suspect} if the consumer already has as many jobs from the same crash as are allowed.
    * @returns whether the job was withheld. It then stays locked until this object requeues it.
    */
   setAside(queue: HeldJobs, location: HeldJob, suspect: Suspect | undefined): boolean {
@@ -88,8 +80,8 @@ export class Separation {
   }
 
   /**
-   * Records the delivery of a job that may have caused an earlier consumer crash, so that the other jobs
-   * from that crash are kept out of its batch. Call `settle` when the delivery ends.
+   * Records the delivery of a {@link Suspect}, so that the other jobs from its crash are kept out of its
+   * batch. Call `settle` when the delivery ends.
    */
   deliver(location: HeldJob, suspect: Suspect | undefined): void {
     const crash = unexplainedCrashOf(suspect);
@@ -99,9 +91,8 @@ export class Separation {
   }
 
   /**
-   * Records that a job's delivery has ended. If the job was suspected of causing a consumer crash, other
-   * jobs from that crash may have been withheld so that they run apart. One of them is now requeued, to
-   * run next.
+   * Records that a job's delivery has ended. If it was a {@link Suspect} and other jobs from its crash are
+   * withheld, one of them is requeued, to run next.
    */
   settle(location: HeldJob): void {
     const crash = this.#running.get(location)?.crash;
@@ -134,10 +125,7 @@ export class Separation {
     return repeated.length === 1 ? repeated[0] : undefined;
   }
 
-  /**
-   * Requeues, without counting a delivery, all jobs that were withheld from the consumer in the search
-   * for the job that crashes it.
-   */
+  /** Requeues all withheld jobs, without counting a delivery. */
   giveBack(): void {
     this.#timer?.cancel();
     this.#timer = undefined;

@@ -31,14 +31,11 @@ export class Suspect {
    * happens a second time, the job is taken to be the cause.
    */
   separatedCrash: Crash | undefined;
-  /**
-   * For how many milliseconds this job is its consumer's only job, to test whether it is what crashes
-   * consumers. After that time the consumer gets other jobs again.
-   */
+  /** For how many milliseconds this suspect is tested as its consumer's only job, before the consumer gets others. */
   isolationMs: number = isolationMsMin;
   /**
-   * Whether this suspected poison job has been its consumer's only job for at least `rotationMs`
-   * without a crash. If so, the other suspected jobs are tested before it runs again.
+   * Whether this suspect has been its consumer's only job for at least `rotationMs` without a crash. If so,
+   * the other suspects are tested before it runs again.
    */
   hasRunAlone = false;
   /**
@@ -56,8 +53,8 @@ export class Suspect {
   }
 
   /**
-   * Records that a test of whether this job crashes consumers had no result: the job ran alone for
-   * `isolationMs`, and its consumer neither acknowledged it nor closed.
+   * Records an inconclusive test: the job ran alone for `isolationMs`, and its consumer neither acknowledged
+   * it nor closed.
    */
   isolationTimedOut(): void {
     if (this.isolationMs < rotationMs) return;
@@ -68,9 +65,8 @@ export class Suspect {
 
 export class Suspects {
   /**
-   * The jobs that may have crashed their consumers, in the order of their latest crashes. This node
-   * does not learn when another node finishes such a job. So the oldest are evicted beyond
-   * `suspectsMax`, or the map would grow forever.
+   * The suspects, in the order of their latest crashes. This node does not learn when another node finishes
+   * such a job. So the oldest are evicted beyond `suspectsMax`, or the map would grow forever.
    */
   readonly #suspects = new Map<string, Suspect>();
 
