@@ -43,6 +43,8 @@ export function restOf(routes: readonly string[]): Surface {
         const [line, json] = [query === undefined ? path : `${path}?${query(target)}`, body?.(target)];
         return (caller) => caller.http("rest", line, json);
       }),
+    // A replay's owner is checked before its state.
+    rejections: { "POST /v1/replays/:id/resume": /cannot be resumed/ },
   };
 }
 
