@@ -48,7 +48,7 @@ function LetterList({ owner, total }: { owner: JobOwner; total: number | null })
           </Permitted>
         </>
       )}
-      summary={(total ?? 0) > 1 && <LetterErrors owner={owner} />}
+      summary={<LetterErrors owner={owner} total={total ?? 0} />}
     />
   );
 }

@@ -18,7 +18,7 @@ import { type JobOwner, redriveNeeds, topicOption } from "./job-owner.ts";
 type Row = DeadLetterErrors["errors"][number];
 
 /** Shows dead letters grouped by their error. Grouping reads many records, so it happens only while the panel is open. */
-export function LetterErrors({ owner }: { owner: JobOwner }) {
+export function LetterErrors({ owner, total }: { owner: JobOwner; total: number }) {
   const [isOpen, setOpen] = useState(false);
   const [search, setSearch] = useState("");
   const deadLetterTopic = topicOption(owner);
@@ -39,6 +39,8 @@ export function LetterErrors({ owner }: { owner: JobOwner }) {
       </Permitted>
     )),
   ];
+  // An open panel stays, since retried letters may fail again at once.
+  if (total <= 1 && !isOpen) return null;
   return (
     <details class="folded" onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary>Group by error</summary>
