@@ -122,7 +122,7 @@ export function inputOptions({ directory, kind, shares, subpaths = [] }) {
         !(isBundled(specifier) || inlinedLibraries.includes(specifier))),
     treeshake: { moduleSideEffects: false },
     // The command imports eagerly some modules that a library imports lazily.
-    checks: { ineffectiveDynamicImport: false },
+    checks: { ineffectiveDynamicImport: false, ineffectiveChunkOptimization: false },
   };
 }
 
