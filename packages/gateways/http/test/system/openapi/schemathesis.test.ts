@@ -26,6 +26,7 @@ const neverSucceed = [
   "createUser",
   "deleteAcl",
   "deleteUser",
+  "deleteUserByQuery",
   "listAcls",
   "listUsers",
   "logIn",
