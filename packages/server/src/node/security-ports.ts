@@ -46,7 +46,7 @@ async function readPassword(
 ): Promise<string | undefined> {
   const path = config[key];
   if (path === "") return undefined;
-  const password = (await readSettingFile(key, path)).replace(/\r?\n$/, "");
+  const password = (await readSettingFile(key, path, true)).replace(/\r?\n$/, "");
   if (password === "" || /[\r\n\0]/.test(password))
     throw new ConfigError(`${key} ${path} must hold one line: the password`);
   return password;
