@@ -248,11 +248,12 @@ test("a full node creates the dead-letter topics that requests ask for, until th
     await stage.run(worker);
   }
   await setBudget(2 ** 30);
-  // The budget must be large enough for one topic to be a small share of it.
-  await stage.run(admin.createTopic({ name: "ballast", partitions: 200 }));
+  // The budget must be large enough that one topic, and the idle queues that a full node unloads, are small shares of it.
+  await stage.run(admin.createTopic({ name: "ballast", partitions: 400 }));
   await work("emails", "dlq.emails");
   await work("texts", "dlq.texts");
   await resetFill(1.03);
+  expect(fillRatio()).toBeGreaterThan(1);
   await expect(create("plain")).rejects.toMatchObject(noMemory("topic plain"));
   await expect(create("dlq.plain", deadLetterTopicConfig)).rejects.toMatchObject(noMemory("topic dlq.plain"));
   await work("texts", "failed-texts");
