@@ -246,6 +246,10 @@ export function isOverruled(config: ReadonlyMap<string, string>, key: string, te
   return config.get("share.policy") === "declared" || pinnedQueueKeys(config).includes(key);
 }
 
+/** The settings of a queue that the SDK's `work` creates. Without a backoff, a short outage would use up its attempts. */
+export const newWorkGroup = { "share.retry.backoff.ms": "1000" } as const;
+export const newQueueObject = { "share.retry.backoff.ms": "1000", "share.history.jobs": "1000" } as const;
+
 const ownerLengthMax = 255;
 const limitKeys = [
   "share.delivery.count.limit",

@@ -1,5 +1,6 @@
 // Creates a queue ahead of its workers.
 
+import { newWorkGroup } from "@varve/model";
 import { inParallel } from "../../base/async/in-parallel.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import type { TopicPartition } from "../../connection/routing/leader-calls.ts";
@@ -7,7 +8,7 @@ import { describeTopics, partitionsOf } from "../../connection/routing/partition
 import { checkChoice } from "../../log/group/group-options.ts";
 import { callQueueLeader } from "../queue-state/leader-call.ts";
 import { warnOfEarlierRecords } from "../settings/first-start.ts";
-import { GroupSettings, newWorkGroup } from "../settings/group-settings.ts";
+import { GroupSettings } from "../settings/group-settings.ts";
 import { settingsOf } from "../settings/option-settings.ts";
 import type { WorkOptions, workBounds } from "../settings/work-options.ts";
 import { topicNames } from "../worker/queue-worker.ts";

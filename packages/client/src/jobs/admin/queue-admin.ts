@@ -49,7 +49,6 @@ import {
   type QueueState,
 } from "../queue-state/describe.ts";
 import { gatewaysUsing, type QueueGateway, requireDeletable } from "../queue-state/gateway-queues.ts";
-import { initialValues } from "../settings/group-settings.ts";
 import { rateLimitSettings } from "../settings/option-settings.ts";
 import type { RateLimit } from "../settings/work-options.ts";
 import { type CreateQueueOptions, createQueue } from "./create.ts";
@@ -194,11 +193,8 @@ export class QueueAdmin {
     unknownOptions.check("admin", options);
     const { validateOnly = false, signal } = options;
     const set = new Map(Object.entries(changes.set ?? {}).map(([key, value]) => [key, String(value)]));
-    const unset = changes.unset ?? [];
-    for (const [key, text] of await initialValues(this.#context, groupId, unset, signal))
-      if (!set.has(key)) set.set(key, text);
     const alter = (isCheck: boolean) => {
-      const change = { groupId, set, unset, validateOnly: isCheck, pins: true };
+      const change = { groupId, set, unset: changes.unset ?? [], validateOnly: isCheck, pins: true };
       return brokers.change(
         `configuring queue ${groupId}`,
         ({ queues }, within) => queues.alterQueueConfig(change, within),

@@ -1,6 +1,6 @@
 // A client's queue workers, requests and delayed sends.
 
-import { ClusterError, validateTopicName } from "@varve/model";
+import { ClusterError, newWorkGroup, validateTopicName } from "@varve/model";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import { withDefaults } from "../../base/options/options.ts";
 import { hasJobOptions, hasOwnJobOptions, type JobOptions } from "../../base/records/job-options.ts";
@@ -12,7 +12,7 @@ import { replyTopicOf } from "../../log/typed/topic.ts";
 import { createReplyTopic, type Send, serveGroupOf } from "../request-reply/request-protocol.ts";
 import { type RequestHandler, RequestServer, type ServeOptions } from "../request-reply/request-server.ts";
 import { Requester } from "../request-reply/requester.ts";
-import { newWorkGroup, type Settings } from "../settings/group-settings.ts";
+import type { Settings } from "../settings/group-settings.ts";
 import {
   type BatchWorkOptions,
   batchBounds,

@@ -1,6 +1,13 @@
 // Creates a queue object's topic and group on first use, and stores its policy unless it has one.
 
-import { ClusterError, ignoring, type QueueConfigKey, queueConfigTable, type TopicId } from "@varve/model";
+import {
+  ClusterError,
+  ignoring,
+  newQueueObject,
+  type QueueConfigKey,
+  queueConfigTable,
+  type TopicId,
+} from "@varve/model";
 import { anySignal, untilAborted } from "@varve/runtime";
 import { checkNames } from "../../base/options/option-names.ts";
 import { withDeadline } from "../../base/retries/deadline.ts";
@@ -11,7 +18,7 @@ import { startQueue } from "../admin/create.ts";
 import type { QueueAdmin } from "../admin/queue-admin.ts";
 import { ownTopicKey } from "../queue-state/describe.ts";
 import { warnOfEarlierRecords } from "../settings/first-start.ts";
-import { GroupSettings, newQueueObject } from "../settings/group-settings.ts";
+import { GroupSettings } from "../settings/group-settings.ts";
 import { deadLetterKey, rateLimitSettings, settingsOf, settingText } from "../settings/option-settings.ts";
 import { checkRetry } from "./job-kinds.ts";
 import type { QueuePolicy } from "./queue-options.ts";

@@ -17,6 +17,7 @@ import {
   ClusterError,
   hasOwnQueueSettings,
   type NodeId,
+  newWorkGroup,
   type Offset,
   type PartitionId,
   type TopicId,
@@ -29,7 +30,7 @@ import { byPriority } from "../../log/job-records/job-fields.ts";
 import { jobStates, type PeekedJob, summariesOf, withRecords } from "../listing/peek.ts";
 import { describeQueue, type QueueState } from "../queue-state/describe.ts";
 import { callQueueLeader } from "../queue-state/leader-call.ts";
-import { GroupSettings, newWorkGroup } from "../settings/group-settings.ts";
+import { GroupSettings } from "../settings/group-settings.ts";
 import { deadLetterKey } from "../settings/option-settings.ts";
 import { forEachJob, storedCodecsOf } from "../worker/acquired-jobs.ts";
 import { type AckFailure, type AckOptions, acknowledgeJobs, type JobLocation } from "./raw-acks.ts";

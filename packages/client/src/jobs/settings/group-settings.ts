@@ -17,31 +17,6 @@ import { deadLetterKey, describeDifference } from "./option-settings.ts";
 
 export type Settings = { readonly [Key in QueueConfigKey]?: string };
 
-/**
- * The default settings of a queue that `work` creates. Without a backoff, a short outage would use up a
- * job's attempts.
- */
-export const newWorkGroup: Settings = { "share.retry.backoff.ms": "1000" };
-
-export const newQueueObject: Settings = { ...newWorkGroup, "share.history.jobs": "1000" };
-
-/**
- * Returns the values that unsetting `keys` restores in a queue that the SDK has created. The broker's own defaults
- * are Kafka's, which retry at once and drop a failed job.
- */
-export async function initialValues(
-  context: ClientContext,
-  groupId: string,
-  keys: readonly string[],
-  signal: AbortSignal = context.brokers.signal,
-): Promise<readonly (readonly [string, string])[]> {
-  if (!keys.some((key) => key === deadLetterKey || key in newQueueObject)) return [];
-  const stored = await new GroupSettings(context, [], groupId, new Map(), {}).read(signal);
-  if (stored.get("share.owner") || !stored.has(deadLetterKey) || !stored.has("share.retry.backoff.ms")) return [];
-  const initial = stored.has("share.policy") ? newQueueObject : newWorkGroup;
-  return Object.entries({ ...initial, [deadLetterKey]: `dlq.${groupId}` }).filter(([key]) => keys.includes(key));
-}
-
 /** The options of `GroupSettings.store`, which say on whose behalf a queue's settings are written. */
 export interface StoreOptions {
   /**

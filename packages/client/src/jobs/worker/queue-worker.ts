@@ -2,7 +2,14 @@
 // Handlers and the job iterator both take their jobs from here.
 
 import type { QueueHeartbeatResponse } from "@varve/api";
-import { acquireRecordsMax, ClusterError, uuidToText, validateGroupId, validateTopicName } from "@varve/model";
+import {
+  acquireRecordsMax,
+  ClusterError,
+  newWorkGroup,
+  uuidToText,
+  validateGroupId,
+  validateTopicName,
+} from "@varve/model";
 import { Backoff, type Timer, TimeSlicer, untilAborted } from "@varve/runtime";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import { type Values, withDefaults } from "../../base/options/options.ts";
@@ -14,7 +21,7 @@ import { retryIndefinitely } from "../../log/consumer/locator.ts";
 import { checkChoice } from "../../log/group/group-options.ts";
 import type { Job } from "../../log/job-records/job.ts";
 import { warnOfEarlierRecords } from "../settings/first-start.ts";
-import { GroupSettings, newWorkGroup, type Settings } from "../settings/group-settings.ts";
+import { GroupSettings, type Settings } from "../settings/group-settings.ts";
 import { settingsOf } from "../settings/option-settings.ts";
 import { type WorkOptions, workBounds } from "../settings/work-options.ts";
 import { Acknowledger } from "./acknowledger.ts";

@@ -5,6 +5,8 @@ import { type MetadataImage, topicByName } from "@varve/metadata";
 import {
   ClusterError,
   featureLevels,
+  newQueueObject,
+  newWorkGroup,
   pinnedQueueKeys,
   queueOptionNames,
   requireFeature,
@@ -34,6 +36,21 @@ export function withPins(change: QueueConfigChange, config: QueueConfig, image: 
         .join();
   if (text === "") return { ...change, unset: [...unset, pinnedKey] };
   return { ...change, set: new Map([...set, [pinnedKey, text]]) };
+}
+
+/**
+ * Makes an operator's unset restore the value with which the SDK has created the queue. The table's defaults are
+ * Kafka's, which retry at once and drop a failed job.
+ */
+export function withInitialValues(change: QueueConfigChange, config: QueueConfig): QueueConfigChange {
+  const isSdks = !config.get("share.owner") && config.has(deadLetterKey) && config.has("share.retry.backoff.ms");
+  if (!change.pins || !isSdks) return change;
+  const initial = {
+    ...(config.has("share.policy") ? newQueueObject : newWorkGroup),
+    [deadLetterKey]: `dlq.${change.groupId}`,
+  };
+  const restored = Object.entries(initial).filter(([key]) => change.unset.includes(key));
+  return { ...change, set: new Map([...restored, ...change.set]) };
 }
 
 /**

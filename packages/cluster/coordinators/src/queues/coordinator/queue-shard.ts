@@ -34,7 +34,7 @@ import { JobLedger } from "../ledger/job-ledger.ts";
 import type { LedgerOptions } from "../ledger/ledger-keeper.ts";
 import { queueHeartbeatIntervalMs as heartbeatIntervalMs, queueFills, queuesPerPageMax } from "../limits.ts";
 import { type QueueUsage, shardFillOf, usageOf } from "./capacity.ts";
-import { checkDeadLetterTopic, withPins } from "./config-rules.ts";
+import { checkDeadLetterTopic, withInitialValues, withPins } from "./config-rules.ts";
 import {
   alterConfig,
   configOf,
@@ -272,12 +272,13 @@ export class QueueShard {
   alterConfig(change: QueueConfigChange): Promise<void> {
     const { groupId } = change;
     return this.#replicated.execute((state) => {
-      const remaining = reconciled(change, configOf(state, groupId), this.#members.optionsOf(groupId));
+      const config = configOf(state, groupId);
+      const remaining = reconciled(withInitialValues(change, config), config, this.#members.optionsOf(groupId));
       const image = this.#options.image();
       const topicNames = this.#members.of(groupId).flatMap((member) => member.topicNames);
       checkDeadLetterTopic(remaining, { topicIds: this.topicIdsOf(groupId), topicNames }, image);
       const paused = withKeyPause(state, remaining, this.#options.clock.wallMs());
-      const decision = alterConfig(state, withPins(paused, configOf(state, groupId), image));
+      const decision = alterConfig(state, withPins(paused, config, image));
       this.#requireMemory(groupId);
       return decision;
     });
