@@ -1,6 +1,6 @@
 // Share sessions, acknowledgements and heartbeats, in front of scripted queues.
 
-import { errorName } from "@varve/model";
+import { errorName, errorTable } from "@varve/model";
 import { openGatekeeper } from "@varve/security";
 import { expect, test, vi } from "vitest";
 import { kafkaLimits, schemas } from "../src/index.ts";
@@ -118,6 +118,19 @@ test.each([
   const { responses } = await call(ShareAcknowledge, { shareSessionEpoch: 1, topics: acking(...batches) });
   expect(codeOf(responses[0].partitions[0])).toBe("INVALID_REQUEST");
   expect(queues.acknowledge).not.toHaveBeenCalled();
+});
+
+test("no failed acknowledgement gets an error after which the Java client resends it", async () => {
+  const { call, queues } = await start();
+  await call(ShareFetch, {});
+  const retriable = Object.keys(errorTable).filter((code) => errorTable[code].retriable);
+  const codes = new Set();
+  for (const [at, code] of retriable.entries()) {
+    queues.acknowledge.mockReturnValue(failed(code));
+    const { responses } = await call(ShareAcknowledge, { shareSessionEpoch: at + 1, topics: acking([0, 0, [1]]) });
+    codes.add(codeOf(responses[0].partitions[0]));
+  }
+  expect([...codes]).toEqual(["NOT_LEADER_OR_FOLLOWER"]);
 });
 
 test("a fetch reports its own error apart from its acknowledgements', and names no leader", async () => {

@@ -1,7 +1,7 @@
 // Applies the acknowledgements of a ShareFetch or ShareAcknowledge request.
 
 import type { Acknowledgement, JobAction, Outcome } from "@varve/api";
-import { acknowledgementsMax, type Failure, type Offset, type PartitionId, partitionKey } from "@varve/model";
+import { acknowledgementsMax, errorTable, type Failure, type Offset, type PartitionId, partitionKey } from "@varve/model";
 import type { RequestContext } from "../../handler.ts";
 import type { ShareAcknowledge } from "../../schemas/index.ts";
 import type { ShareMember } from "../../share-sessions.ts";
@@ -56,9 +56,17 @@ export async function acknowledge(
     call: (acknowledgements, signal) => context.queues.acknowledge({ groupId, memberId, acknowledgements }, signal),
   });
   for (const [at, outcome] of outcomes.entries()) {
-    if (outcome.kind === "failed") results.get(partitionKey(ranges[at]!.id))!.failure ??= outcome.failure;
+    if (outcome.kind === "failed") results.get(partitionKey(ranges[at]!.id))!.failure ??= asFinal(outcome.failure);
   }
   return results;
+}
+
+/**
+ * Kafka's acks name an offset, but no delivery. A resent one could thus end a later delivery to the same member, as
+ * that of a repair. The Java client resends after a retriable error, unless that says that the leader has changed.
+ */
+function asFinal(failure: Failure): Failure {
+  return errorTable[failure.code].retriable ? { ...failure, code: "NOT_LEADER_OR_FOLLOWER" } : failure;
 }
 
 function problemOf(batches: readonly Batch[], mayRenew: boolean): string | undefined {
