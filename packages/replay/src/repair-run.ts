@@ -122,7 +122,7 @@ export class Repair {
   }
 
   async #giveToQueue(queue: QueueRepair, directory: Directory | undefined, onProgress: OnProgress): Promise<void> {
-    const { mark = await queue.mark(), handOver = { ends: {}, skipped: 0 } } = this.#state;
+    const { mark = await queue.mark(), handOver = { ends: {}, given: 0, skipped: 0 } } = this.#state;
     this.#state = { ...this.#state, mark, handOver };
     await this.#save(directory, false);
     for await (const mustWait of queue.handOver(this.#scan, this.#range, handOver, mark))
@@ -158,6 +158,12 @@ export class Repair {
     if (!this.#queue)
       await this.#scan.advance(new Map(Array.from(finished, ([partition, { end }]) => [partition, end])));
     const counts = (await this.#queue?.count(this.#scan, this.#range)) ?? this.#scan.counts(finished);
+    const { filter } = this.#replay;
+    // A mistyped filter would otherwise look like a repair that has succeeded.
+    if (filter !== undefined && counts.selected === 0) {
+      const problem = `the filter selects no record of the range that ${this.#target.group} has finished`;
+      throw new ReplayError("invalid", `${problem}, so nothing is repaired. ${filter.warning() ?? ""}`.trimEnd());
+    }
     this.#state = { ...this.#state, counts };
     return true;
   }
@@ -169,12 +175,13 @@ export class Repair {
     const { group } = this.#target;
     const kind = this.#queue ? "queue" : "group";
     const total = this.#total;
+    const withheld = this.#state.isGiven ? 0 : Math.max(0, total - this.#state.handOver!.given);
     const startMs = clock.monotonicMs();
     let [written, movedMs, before] = [0, startMs, Number.NaN];
     for (;;) {
       const left = (await this.#queue?.remaining()) ?? remainingRepeats(await this.#offsets(), this.#state.id);
       if (left === 0) return;
-      const remaining = Math.min(total, left);
+      const remaining = Math.min(total, left + withheld);
       const nowMs = clock.monotonicMs();
       if (Number.isNaN(before)) before = total - remaining;
       if (total - remaining !== written) movedMs = nowMs;

@@ -171,10 +171,13 @@ test("keys end on their newest values under load, across a growth and in several
     await drained(stage);
     billing.take();
     let isRepaired = false;
-    const repairing = stage.replay(repair).finally(() => (isRepaired = true));
+    let overcountMax = 0;
+    const onProgress = ({ written }) => (overcountMax = Math.max(overcountMax, written - billing.seen.length));
+    const repairing = stage.replay(repair, { onProgress }).finally(() => (isRepaired = true));
     for (; !isRepaired; await sleep(stage, 20)) await stage.varve.send("orders", next(3));
     await repairing;
     await drained(stage);
+    expect(overcountMax).toBe(0);
     expect(billing.take().filter((n) => n < 10_500)).toHaveLength(10_500);
     expect([...rows.values()].filter((n) => n < sent - 200)).toEqual([]);
   }));

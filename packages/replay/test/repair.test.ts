@@ -231,6 +231,18 @@ test("a group that cannot be repaired is rejected with what to do instead", () =
     await expect(stage.replay({ ...repair, rate: 5 })).rejects.toThrow("no rate");
   }));
 
+test.for([
+  { where: "value.bda", cause: "bda" },
+  { where: 'key == "none"', cause: "so nothing is repaired." },
+])("a repair whose filter selects nothing is rejected: $where", ({ where, cause }) =>
+  onStage(async (stage) => {
+    await stage.create("orders", mixed, { partitions: 1 });
+    await Array.fromAsync(stage.varve.consume("orders", { group: "billing", from: "earliest", until: "end" }));
+    const rejection = { kind: "invalid", message: expect.stringContaining(cause) };
+    await expect(stage.replay({ ...repair, where })).rejects.toMatchObject(rejection);
+  }),
+);
+
 test("a pipeline keeps to the repair's records when a transaction is aborted", () =>
   onStage(async (stage) => {
     const { varve } = stage;

@@ -18,7 +18,9 @@ const attemptsMax = 300;
 export interface HandOver {
   /** By partition, the offset below which the queue has been given all records. */
   readonly ends: Record<number, number>;
-  /** How many records the queue has passed over, as cancelled or as none of its jobs. */
+  /** How many records the queue has been given. */
+  given: number;
+  /** How many of them the queue has passed over, as cancelled or as none of its jobs. */
   skipped: number;
 }
 
@@ -134,6 +136,7 @@ export class QueueRepair {
         const taken = results.filter((result) => result !== "unread").length;
         if (taken > 0) state.ends[partition] = offsets[taken - 1]! + 1;
         if (taken === offsets.length && isLast) done.add(partition);
+        state.given += taken;
         state.skipped += results.filter((result) => result === "finished").length;
         isStalled &&= taken === 0 && offsets.length > 0;
       }

@@ -112,6 +112,7 @@ function runOf(context: RunContext, kind: "loop" | "partition" | "key" | "queue"
       incident = undefined;
     } catch (error) {
       files.endProcess();
+      if (String(error).includes("the filter selects no record")) incident = undefined;
       // Another cluster has neither the repair nor the group's history.
       const isLost =
         error instanceof ReplayError
