@@ -315,7 +315,7 @@ export class JobHandle<Result = unknown> {
     };
     const expire = () =>
       timeout.abort(
-        new ClusterError("REQUEST_TIMED_OUT", `${this.#name} has not ended within ${timeoutMs} ms${reason}`),
+        new ClusterError("REQUEST_TIMED_OUT", `no result of ${this.#name} has arrived within ${timeoutMs} ms${reason}`),
       );
     return [
       clock.setTimer(Math.max(timeoutMs / 2, timeoutMs - pauseCheckMs), () => void checkPause()),
