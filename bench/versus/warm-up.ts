@@ -1,6 +1,7 @@
 // Repeats a load until it has stopped getting faster and the JIT compilers have stopped.
 
 import { threadCpuSeconds } from "../load/proc.ts";
+import { loadSeconds } from "./free-pages.ts";
 
 /** The rounds that precede the steady ones. */
 const earlierRoundsMin = 2;
@@ -51,8 +52,8 @@ export async function warmUp(options: WarmUpOptions): Promise<boolean> {
   const { label, round, pids, isLatency, steadyRounds, secondsMax } = options;
   const compilers = isLatency ? allCompilers : hotSpotCompilers;
   const rule = { steadyRounds, compilerLoadMax: isLatency ? latencyCompilerLoadMax : throughputCompilerLoadMax };
-  const startMs = performance.now();
-  const elapsedSeconds = () => (performance.now() - startMs) / 1_000;
+  const startSeconds = loadSeconds();
+  const elapsedSeconds = () => loadSeconds() - startSeconds;
   const rounds: Round[] = [];
   process.stdout.write(`  warming up ${label}:`);
   do {

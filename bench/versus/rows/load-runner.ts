@@ -4,6 +4,7 @@ import { residentBytes, totalCpuSeconds } from "../../load/proc.ts";
 import { type Client, type DefaultClients, type Job, workload } from "../clients/client.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Contender } from "../contenders.ts";
+import { touchFreePages } from "../free-pages.ts";
 import { watchMemory } from "../memory.ts";
 import type { Sample } from "../row.ts";
 import { settle } from "../settle.ts";
@@ -33,6 +34,8 @@ const defaultBatchBytes = 262_144;
 /** Per run, over all replicas. */
 const topicBytesMax = 2e9;
 const fillSecondsMax = 60;
+/** Shorter runs are smoke tests. */
+const bulkSecondsMin = 0.5;
 
 export class LoadRunner {
   readonly cluster: Cluster;
@@ -111,6 +114,7 @@ export class LoadRunner {
     const idle = this.#testbed.pids.filter((pid) => !this.pids.includes(pid));
     const readCpu = () => ({ brokers: totalCpuSeconds(brokers), idle: totalCpuSeconds(idle) });
     await settle(this.#testbed.directory, idle);
+    if ((job.kind === "produce" || job.kind === "consume") && job.seconds >= bulkSecondsMin) await touchFreePages();
     let before = readCpu();
     const stopWatching = watchMemory(brokers);
     const running = this.#client.run({ ...job, ...this.#target }, () => {
