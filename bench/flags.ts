@@ -6,10 +6,11 @@ import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 
 const usage =
-  "usage: npm run bench -- [--vs kafka] [--rows NAME,…] [--pairs N] [--seconds N] [--minutes N] [--partitions N] [--megabytes N] [--folder PATH] [--quick]";
+  "usage: npm run bench -- [--vs kafka | --walk] [--rows NAME,…] [--pairs N] [--seconds N] [--minutes N] [--partitions N] [--megabytes N] [--folder PATH] [--quick]";
 
 export interface Flags {
   readonly isVersus: boolean;
+  readonly isWalk: boolean;
   readonly rows: readonly string[] | undefined;
   readonly pairs: number | undefined;
   readonly seconds: number | undefined;
@@ -24,6 +25,7 @@ export function readFlags(): Flags {
   const text = { type: "string" } as const;
   const options = {
     vs: text,
+    walk: { type: "boolean" },
     rows: text,
     pairs: text,
     seconds: text,
@@ -36,6 +38,7 @@ export function readFlags(): Flags {
   try {
     const {
       vs,
+      walk = false,
       rows,
       pairs,
       seconds,
@@ -59,7 +62,7 @@ export function readFlags(): Flags {
       partitions: positive(partitions),
       megabytes: positive(megabytes),
     };
-    return { isVersus: vs !== undefined, rows: rows?.split(","), ...numbers, directory, isQuick: quick };
+    return { isVersus: vs !== undefined, isWalk: walk, rows: rows?.split(","), ...numbers, directory, isQuick: quick };
   } catch (error) {
     return usageError(`${(error as Error).message}\n${usage}`);
   }

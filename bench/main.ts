@@ -106,5 +106,6 @@ process.stdout.write(
   `${facts.processors} × ${facts.processor}, ${facts.memoryGib} GiB, ${facts.fileSystem}, Linux ${facts.kernel}, Node ${facts.node}\n\n`,
 );
 if (flags.isVersus) await (await import("./versus/compare.ts")).compare(flags);
+else if (flags.isWalk) await (await import("./walk/walk.ts")).walk(flags);
 else await runRows();
 process.exit();

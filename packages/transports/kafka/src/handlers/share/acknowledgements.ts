@@ -1,7 +1,14 @@
 // Applies the acknowledgements of a ShareFetch or ShareAcknowledge request.
 
 import type { Acknowledgement, JobAction, Outcome } from "@varve/api";
-import { acknowledgementsMax, errorTable, type Failure, type Offset, type PartitionId, partitionKey } from "@varve/model";
+import {
+  acknowledgementsMax,
+  errorTable,
+  type Failure,
+  type Offset,
+  type PartitionId,
+  partitionKey,
+} from "@varve/model";
 import type { RequestContext } from "../../handler.ts";
 import type { ShareAcknowledge } from "../../schemas/index.ts";
 import type { ShareMember } from "../../share-sessions.ts";
