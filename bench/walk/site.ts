@@ -56,8 +56,8 @@ export async function openSite(directory: string, scale: number): Promise<Site> 
 }
 
 async function addTopics(varve: Varve, sizes: Sizes): Promise<void> {
+  await varve.admin.createTopics(numbered(sizes.topics, (at) => ({ name: `topic-${at}`, partitions: 1 })));
   await varve.admin.createTopics([
-    ...numbered(sizes.topics, (at) => ({ name: `topic-${at}`, partitions: 1 })),
     { name: "orders", partitions: 6, config: { "retention.ms": -1 } },
     { name: "inbox", partitions: 6 },
     { name: "wide", partitions: sizes.partitions },
