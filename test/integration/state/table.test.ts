@@ -30,6 +30,27 @@ test("a table starts with the last committed value of each key, and follows chan
   expect(ofGin).toEqual([{ key: "gin", value: 7, previous: undefined }]);
 });
 
+test("listeners of a key and of the table are called in the order of their watch, until they are stopped", async () => {
+  const { cluster, varve } = await startStage({ prices: 1 });
+  await using table = await cluster.run(varve.table(prices));
+  const write = (value: number) =>
+    cluster.run(varve.send(prices, { key: "tea", value }).then((receipt) => table.seen(receipt)));
+  const calls: string[] = [];
+  const stopFirst = table.watch(() => calls.push("first"), { key: "tea" });
+  table.watch(() => calls.push("other key"), { key: "gin" });
+  table.watch(() => {
+    calls.push("table");
+    stopLast();
+  });
+  const stopLast = table.watch(() => calls.push("stopped"), { key: "tea" });
+  await write(1);
+  stopFirst();
+  table.watch(() => calls.push("new"), { key: "tea" });
+  stopFirst();
+  await write(2);
+  expect(calls).toEqual(["first", "table", "table", "new"]);
+});
+
 test("a table of a topic's name holds text, and picks up new partitions", async () => {
   const { cluster, varve } = await startStage({ names: 1 });
   const table = await cluster.run(varve.table("names"));

@@ -96,10 +96,7 @@ export class LiveTable<Value> implements Table<Value> {
   ): () => void {
     if (typeof listener !== "function") throw new ClusterError("INVALID_CONFIG", "watch takes a function");
     this.#ended.signal.throwIfAborted();
-    const filtered = (change: TableChange<Value>) =>
-      key === undefined || key === change.key ? listener(change) : undefined;
-    this.#rows.listeners.add(filtered);
-    return () => void this.#rows.listeners.delete(filtered);
+    return this.#rows.watch(listener, key);
   }
 
   async caughtUp({ signal }: CallOptions = {}): Promise<void> {

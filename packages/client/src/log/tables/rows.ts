@@ -1,6 +1,6 @@
 // The rows of a table, and the listeners that watch them.
 
-import { brandClass } from "@varve/model";
+import { brandClass, getOrInsert } from "@varve/model";
 import type { TableChange } from "./contract.ts";
 
 /**
@@ -19,8 +19,16 @@ export class FailedRow {
   }
 }
 
+interface Watcher<Value> {
+  /** Rises with each `watch`, since listeners are called in the order in which they were added. */
+  readonly order: number;
+  readonly listener: (change: TableChange<Value>) => void;
+}
+
 export class Rows<Value> {
-  readonly listeners: Set<(change: TableChange<Value>) => void> = new Set();
+  /** The watchers of each key. Those of all keys are under undefined. No set is empty. */
+  readonly #watchers = new Map<string | undefined, Set<Watcher<Value>>>();
+  #watchCount = 0;
   /**
    * The table's value for each key. A key whose latest record is invalid keeps its last valid value here, to be
    * reported as `previous` in its next change.
@@ -80,7 +88,21 @@ export class Rows<Value> {
     if (this.#freezes) deepFreeze(value);
     if (value !== undefined) this.#values.set(key, value);
     else if (!this.#values.delete(key)) return;
-    for (const listener of this.listeners) listener({ key, value, previous });
+    if (this.#watchers.size === 0) return;
+    const [ofAll, ofKey] = [this.#watchers.get(undefined), this.#watchers.get(key)];
+    const watchers = [...(ofAll ?? []), ...(ofKey ?? [])].sort((one, other) => one.order - other.order);
+    // An earlier listener may have stopped a later one.
+    for (const watcher of watchers)
+      if (ofAll?.has(watcher) || ofKey?.has(watcher)) watcher.listener.call(undefined, { key, value, previous });
+  }
+
+  /** Adds a listener for one key, or for all. Returns a function that removes it. */
+  watch(listener: Watcher<Value>["listener"], key: string | undefined): () => void {
+    const watcher = { order: this.#watchCount++, listener };
+    const watchers = getOrInsert(this.#watchers, key, () => new Set()).add(watcher);
+    return () => {
+      if (watchers.delete(watcher) && watchers.size === 0) this.#watchers.delete(key);
+    };
   }
 
   clear(): void {
