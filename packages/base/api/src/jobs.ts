@@ -132,6 +132,19 @@ export interface AwaitJobsResponse {
   readonly isUnstarted: boolean;
 }
 
+export interface LetterQuery {
+  readonly id: PartitionId;
+  /** At most `letterKeysMax` keys, as `letterKeysOf` makes them. */
+  readonly keys: readonly string[];
+  readonly fromOffset: Offset;
+}
+
+/** The offsets from `from` to below `to`. */
+export interface LetterRange {
+  readonly from: number;
+  readonly to: number;
+}
+
 /**
  * Looks up and awaits single jobs. Calls may fail with COORDINATOR_NOT_AVAILABLE.
  */
@@ -148,4 +161,6 @@ export interface JobApi {
    * If the group is deleted during the call, its jobs are "removed".
    */
   awaitJobs(request: AwaitJobsRequest, signal: AbortSignal): Promise<AwaitJobsResponse>;
+  /** Asks a leader for ascending ranges that cover every record with one of the keys, and others too. */
+  locateDeadLetters(query: LetterQuery, signal: AbortSignal): Promise<readonly LetterRange[]>;
 }

@@ -55,6 +55,7 @@ export * from "./join-bytes.ts";
 export * from "./json.ts";
 export * from "./kafka-copy.ts";
 export * from "./leader-epochs.ts";
+export * from "./letter-keys.ts";
 export * from "./listeners.ts";
 export * from "./offline-partition.ts";
 export * from "./offset.ts";

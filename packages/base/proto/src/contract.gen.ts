@@ -3204,6 +3204,35 @@ export interface AwaitJobsResponse {
   isUnstarted: boolean;
 }
 
+export interface LocateDeadLettersRequestInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  keys?: readonly string[] | undefined;
+  fromOffset?: number | undefined;
+}
+export interface LocateDeadLettersRequest {
+  topicId: Uint8Array;
+  partition: number;
+  keys: readonly string[];
+  fromOffset: number;
+}
+
+export interface LetterRangeInput {
+  from?: number | undefined;
+  to?: number | undefined;
+}
+export interface LetterRange {
+  from: number;
+  to: number;
+}
+
+export interface LocateDeadLettersResponseInput {
+  ranges?: readonly LetterRangeInput[] | undefined;
+}
+export interface LocateDeadLettersResponse {
+  ranges: readonly LetterRange[];
+}
+
 export interface JobClaimInput {
   offset?: number | undefined;
   high?: number | undefined;

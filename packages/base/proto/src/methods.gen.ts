@@ -183,9 +183,11 @@ export const queueMethods: {
 export const jobMethods: {
   readonly DescribeJob: MethodCodec<contract.DescribeJobRequestInput, contract.DescribeJobRequest, contract.DescribeJobResponseInput, contract.DescribeJobResponse>;
   readonly AwaitJobs: MethodCodec<contract.AwaitJobsRequestInput, contract.AwaitJobsRequest, contract.AwaitJobsResponseInput, contract.AwaitJobsResponse>;
+  readonly LocateDeadLetters: MethodCodec<contract.LocateDeadLettersRequestInput, contract.LocateDeadLettersRequest, contract.LocateDeadLettersResponseInput, contract.LocateDeadLettersResponse>;
 } = /* @__PURE__ */ methodCodecs("varve.v1.Jobs", {
   DescribeJob: [tables.DescribeJobRequest, tables.DescribeJobResponse],
   AwaitJobs: [tables.AwaitJobsRequest, tables.AwaitJobsResponse],
+  LocateDeadLetters: [tables.LocateDeadLettersRequest, tables.LocateDeadLettersResponse],
 });
 
 export const jobCoordinationMethods: {

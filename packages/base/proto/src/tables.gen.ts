@@ -1452,6 +1452,19 @@ export const AwaitJobsResponse: Table = () => ({ name: "AwaitJobsResponse", fiel
   { number: 2, name: "updates", type: JobUpdate, label: "repeated" },
   { number: 3, name: "isUnstarted", type: "bool" },
 ] });
+export const LocateDeadLettersRequest: Table = () => ({ name: "LocateDeadLettersRequest", fields: [
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
+  { number: 2, name: "partition", type: "int32", isInId: true },
+  { number: 3, name: "keys", type: "string", label: "repeated" },
+  { number: 4, name: "fromOffset", type: "int64", as: "offset" },
+] });
+export const LetterRange: Table = () => ({ name: "LetterRange", fields: [
+  { number: 1, name: "from", type: "int64", as: "safeInteger" },
+  { number: 2, name: "to", type: "int64", as: "safeInteger" },
+] });
+export const LocateDeadLettersResponse: Table = () => ({ name: "LocateDeadLettersResponse", fields: [
+  { number: 1, name: "ranges", type: LetterRange, label: "repeated" },
+] });
 export const JobClaim: Table = () => ({ name: "JobClaim", fields: [
   { number: 1, name: "offset", type: "int64", as: "offset" },
   { number: 2, name: "high", type: "sfixed32" },

@@ -6,6 +6,7 @@ import type { Clock, Logger } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import type { LeaderCapacity } from "./capacity/leader-capacity.ts";
 import type { QueueMetrics } from "./queue-metrics.ts";
+import type { LetterIndex } from "./records/letter-index.ts";
 import type { RecordCacheBudget } from "./records/record-cache.ts";
 import type { TaggedReads } from "./records/tagged-reads.ts";
 import type { RetentionGates } from "./retention/retention-gates.ts";
@@ -23,6 +24,7 @@ export interface QueueContext {
   readonly spill: SpillPorts;
   readonly cacheBudget: RecordCacheBudget;
   readonly taggedReads: TaggedReads;
+  readonly letterIndex: LetterIndex;
   /** Whether the broker has begun to shut down. From then on, every lock is stored before its job is delivered. */
   isDraining: boolean;
   /** Aborts when the broker shuts down. */

@@ -25,6 +25,7 @@ import type { QueueRates } from "./monitoring/delivery-rates.ts";
 import { QueueMonitor } from "./monitoring/queue-monitor.ts";
 import type { QueueContext } from "./queue-context.ts";
 import { queueMetrics } from "./queue-metrics.ts";
+import { LetterIndex } from "./records/letter-index.ts";
 import { RecordCacheBudget } from "./records/record-cache.ts";
 import { TaggedReads } from "./records/tagged-reads.ts";
 import { RetentionGates } from "./retention/retention-gates.ts";
@@ -110,6 +111,7 @@ export function createQueues(
     spill,
     cacheBudget: new RecordCacheBudget(Math.max(recordCacheBytesMin, broker.memory.cacheBytes(recordCacheBytesMax))),
     taggedReads: new TaggedReads(broker, broker.memory.cacheBytes(taggedReadBytesMax), signal),
+    letterIndex: new LetterIndex(broker),
     isDraining: false,
     signal,
   };

@@ -119,6 +119,10 @@ export const coordinationRules: Rules<GrpcClient> = {
       return jobs.awaitJobs({ groupId: group, jobs: [job], maxWaitMs: 0 }, signal);
     },
   },
+  "Jobs/LocateDeadLetters": {
+    needs: ["read topic"],
+    call: ({ jobs }, { id }) => jobs.locateDeadLetters({ id, keys: ["id a"], fromOffset: start }, signal),
+  },
   "Queues/PeekQueue": {
     needs: ["read group", "read topic"],
     call: ({ queues }, { group, id }) => queues.peekQueue(group, id, start, 1, signal),

@@ -41,6 +41,7 @@ export function jobApi(
       await prepare(groupId, signal);
       return router.toShard(router.shardOf(groupId), signal, (peer, within) => peer.describeJob(lookup, within));
     },
+    locateDeadLetters: (query, signal) => context.letterIndex.locate(query, signal),
     async awaitJobs(request, signal) {
       const { groupId, jobs } = request;
       if (jobs.length > awaitedJobsMax || jobs.some(({ jobId }) => jobId.length > jobIdBytesMax)) {

@@ -30,7 +30,7 @@ export function queuePeerApi(
   groups: ShardHost<GroupShard>,
 ): QueuePeerApi {
   const { broker, router } = context;
-  const letters = new LetterStore(broker);
+  const letters = new LetterStore(broker, context.letterIndex);
   const shardOf = (groupId: string) => host.shard(router.shardOf(groupId));
 
   /**

@@ -9,6 +9,7 @@ import { batchSize, producerIdOf, readRecords } from "@varve/record";
 import { turn } from "@varve/runtime";
 import type { BrokerContext } from "../../context.ts";
 import { produce } from "../../handlers/produce.ts";
+import type { LetterIndex } from "../records/letter-index.ts";
 
 const produceTimeoutMs = 15_000;
 const searchStepBytes = 262_144;
@@ -25,6 +26,7 @@ const searchStepsMax = 128;
  */
 export class LetterStore {
   readonly #broker: BrokerContext;
+  readonly #index: LetterIndex;
   /**
    * For each pair of queue partition and dead-letter partition, a promise that resolves when the latest
    * request to write dead letters has ended. A new request waits for it, so that two requests cannot
@@ -32,8 +34,9 @@ export class LetterStore {
    */
   readonly #lastRequests = new Map<string, Promise<unknown>>();
 
-  constructor(broker: BrokerContext) {
+  constructor(broker: BrokerContext, index: LetterIndex) {
     this.#broker = broker;
+    this.#index = index;
   }
 
   /** Appends a batch of dead letters without looking for duplicates, and resolves once the ISR has it. */
@@ -119,6 +122,7 @@ export class LetterStore {
     }
     signal.throwIfAborted();
     await this.append(id, batch, leadership.leaderEpoch);
+    this.#index.follow(id, leadership.leaderEpoch, end);
     return { jobOffsets: letters.map(({ offset }) => offset), searchedTo: searchFrom };
   }
 

@@ -107,6 +107,11 @@ export class OffsetSet {
     return range !== undefined && range[0] <= offset ? range[1] : offset;
   }
 
+  /** The lowest offset from `offset` on that is in the set, or Infinity. */
+  nextPresent(offset: number): number {
+    return Math.max(offset, this.#ranges[this.#firstEndingAfter(offset)]?.[0] ?? Number.POSITIVE_INFINITY);
+  }
+
   /** How many offsets from `from` to below `to` are not in the set. */
   countAbsent(from: number, to: number): number {
     let absent = Math.max(0, to - from);

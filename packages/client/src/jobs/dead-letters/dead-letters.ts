@@ -92,7 +92,7 @@ export async function* batchesOf(
   context: ClientContext,
   { topic, partition, end }: PartitionRange,
   from: number,
-  skipped: OffsetSet,
+  skipped: Pick<OffsetSet, "nextAbsent">,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<ConsumedBatch, void> {
   const offset = skipped.nextAbsent(from);

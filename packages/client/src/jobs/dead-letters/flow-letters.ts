@@ -1,11 +1,12 @@
 // Finds the dead letters that must be redriven before the chosen ones: a flow's parent cannot run without its children.
 
-import { type FlowNode, parseFlowNode, queueHeaders } from "@varve/model";
+import { type FlowNode, flowKeyOf, parseFlowNode, queueHeaders } from "@varve/model";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import { type OffsetSet, offsetsByPartition } from "../../base/records/offset-set.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { textOf } from "../../log/job-records/job-fields.ts";
 import { batchesOf, isOutstanding, type LetterPartition } from "./dead-letters.ts";
+import { lettersNear } from "./letter-search.ts";
 
 interface FlowLetter {
   readonly partition: number;
@@ -31,26 +32,24 @@ export async function neededLetters(
   chosen: ReadonlyMap<number, OffsetSet>,
   signal: AbortSignal | undefined,
 ): Promise<ReadonlyMap<number, OffsetSet>> {
-  async function* flowLetters(part: LetterPartition, from: number): AsyncGenerator<FlowLetter> {
-    for await (const { records } of batchesOf(context, part, from, part.settled, signal))
-      yield* records.flatMap((letter) => (isOutstanding(letter, groupId, part) && flowLetterOf(letter)) || []);
-  }
-
   const parents: FlowLetter[] = [];
   for (const part of parts) {
     const offsets = chosen.get(part.partition);
     if (offsets === undefined) continue;
-    const end = Math.min(part.end, offsets.ranges.at(-1)![1]);
-    for await (const letter of flowLetters({ ...part, end } as LetterPartition, offsets.ranges[0]![0]))
-      if (offsets.has(letter.offset) && neededChildren(letter).length > 0) parents.push(letter);
+    const others = { nextAbsent: (offset: number) => offsets.nextPresent(offset) };
+    for await (const { records } of batchesOf(context, part, 0, others, signal)) {
+      const letters = records.filter((letter) => offsets.has(letter.offset) && isOutstanding(letter, groupId, part));
+      for (const letter of letters.map(flowLetterOf))
+        if (letter && neededChildren(letter).length > 0) parents.push(letter);
+    }
   }
   if (parents.length === 0) return new Map();
 
   const flows = new Set(parents.map(({ flow }) => flow));
   const relatives = new Map<string, FlowLetter>();
-  for (const part of parts) {
-    for await (const letter of flowLetters(part, 0))
-      if (flows.has(letter.flow)) relatives.set(`${letter.flow} ${letter.node.index}`, letter);
+  for await (const record of lettersNear(context, groupId, parts, [...flows], signal)) {
+    const letter = flowLetterOf(record);
+    if (letter && flows.has(letter.flow)) relatives.set(`${letter.flow} ${letter.node.index}`, letter);
   }
   const childrenOf = (parent: FlowLetter) =>
     neededChildren(parent).flatMap((index) => relatives.get(`${parent.flow} ${index}`) ?? []);
@@ -65,8 +64,6 @@ function neededChildren({ node }: FlowLetter): readonly number[] {
 
 function flowLetterOf(letter: ConsumerRecord): FlowLetter | undefined {
   const node = parseFlowNode(textOf(letter, queueHeaders.flow) ?? "");
-  const [topicId, partition, origin] = textOf(letter, queueHeaders.origin)?.split(" ") ?? [];
-  if (node === undefined || origin === undefined) return undefined;
-  const flow = `${topicId} ${partition} ${Number(origin) - node.index}`;
-  return { partition: letter.partition, offset: letter.offset, flow, node };
+  const flow = flowKeyOf(letter.headers);
+  return node && flow ? { partition: letter.partition, offset: letter.offset, flow, node } : undefined;
 }

@@ -18,6 +18,9 @@ import { movedLetters } from "./moved-letters.ts";
 import { type RedriveLock, withRedriveLock } from "./redrive-lock.ts";
 import { type Copy, RedriveWriter } from "./redrive-writer.ts";
 
+/** How far before a chosen letter other groups' records are settled with it, which keeps the stored ranges few. */
+const gapRecordsMax = 1_000;
+
 /** A position in the dead-letter topic, such as the `record` of a listed dead letter. */
 export interface LetterPosition {
   readonly partition: number;
@@ -192,7 +195,8 @@ class DeadLetterPass {
     const { endOffsets } = this.#options;
     for (const part of parts) {
       const offsets = chosen?.get(part.partition);
-      const end = chosen === undefined ? part.end : (offsets?.ranges.at(-1)?.[1] ?? 0);
+      // Reading on to the letters that were settled earlier lets the committed offset pass them.
+      const end = chosen === undefined ? part.end : offsets ? Math.max(offsets.end, part.settled.end) : 0;
       const bound = endOffsets === undefined ? part.end : (endOffsets[part.partition] ?? 0);
       if (!this.#tally.more) await this.#settle(part, offsets, Math.min(end, bound, part.end), lock);
     }
@@ -211,7 +215,13 @@ class DeadLetterPass {
     // No letter from here to the current one stays outstanding. Settling all of that keeps the ranges few.
     let gapStart = 0;
     if (part.settled.floor >= end) return;
-    for await (const batch of batchesOf(this.#context, part, 0, part.settled, signal)) {
+    // After a letter that stays outstanding, only the chosen ones and the gaps before them are read.
+    const nextAbsent = (offset: number) => {
+      const near = chosen === undefined || gapStart === 0 ? 0 : chosen.nextPresent(offset) - gapRecordsMax;
+      if (near > offset) gapStart = near;
+      return part.settled.nextAbsent(Math.max(offset, near));
+    };
+    for await (const batch of batchesOf(this.#context, part, 0, { nextAbsent }, signal)) {
       const taken: ConsumerRecord[] = [];
       const before = part.settled.countAbsent(0, part.end);
       let stop: ConsumerRecord | undefined;
@@ -222,6 +232,7 @@ class DeadLetterPass {
           continue;
         }
         if (chosen?.has(letter.offset) === false) {
+          if (gapStart === 0) part.settled.add(0, letter.offset);
           gapStart = letter.offset + 1;
           continue;
         }
@@ -232,7 +243,7 @@ class DeadLetterPass {
         else taken.push(letter);
         part.settled.add(gapStart, letter.offset + 1);
       }
-      if (chosen === undefined) part.settled.add(0, stop?.offset ?? Math.min(batch.nextOffset, end));
+      if (gapStart === 0) part.settled.add(0, stop?.offset ?? Math.min(batch.nextOffset, end));
       if (lock !== undefined && part.settled.countAbsent(0, part.end) < before) {
         const commit = lock.prepare(part);
         const copies = this.#action === "redrive" ? taken.map((letter) => this.#copyOf(letter)) : [];

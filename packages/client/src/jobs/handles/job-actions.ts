@@ -1,14 +1,15 @@
 // Finds, cancels, retries and discards one job, whether it is unfinished or a dead letter.
 
 import type { JobChangeRequest, JobChangeResult, JobState } from "@varve/api";
-import { ClusterError, ignoring, type Offset } from "@varve/model";
+import { ClusterError, ignoring, type Offset, originKey } from "@varve/model";
 import type { ConsumerRecord } from "../../base/records/consumer-record.ts";
 import { withDeadline } from "../../base/retries/deadline.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { ignoreMissingGroup } from "../../log/group-admin/queries.ts";
 import { idOf } from "../../log/job-records/job-fields.ts";
 import { type DeadLetterOptions, type DeadLetterOwner, findOwner } from "../dead-letters/dead-letter-owner.ts";
-import { originPositionOf, outstandingLetters } from "../dead-letters/dead-letters.ts";
+import { originPositionOf, unsettledPartitions } from "../dead-letters/dead-letters.ts";
+import { lettersNear } from "../dead-letters/letter-search.ts";
 import { discard, redrive } from "../dead-letters/redrive.ts";
 import { type PeekedJob, peekedLetter, unfinishedJobs } from "../listing/peek.ts";
 import { describeQueue, partitionsIn } from "../queue-state/describe.ts";
@@ -200,7 +201,9 @@ async function findLetters(
   };
   const [jobId, origin] = "offset" in target ? [undefined, target] : [target.jobId, target.origin];
   let letters: ConsumerRecord[] = [];
-  for await (const letter of outstandingLetters(context, owner, undefined, options.signal)) {
+  const parts = await unsettledPartitions(context, owner, options.signal);
+  const key = origin === undefined ? jobId! : originKey(origin);
+  for await (const letter of lettersNear(context, groupId, parts, [key], options.signal)) {
     if (origin !== undefined && originOf(letter) !== printPosition(origin)) continue;
     if (jobId !== undefined && idOf(letter) !== jobId) continue;
     // An id may have been used again.

@@ -1,7 +1,7 @@
 // The rows of the Jobs service. See table.ts.
 
 import type { JobApi, JobPeerApi } from "@varve/api";
-import { awaitedJobsMax, awaitJobsMsMax, type NodeId } from "@varve/model";
+import { awaitedJobsMax, awaitJobsMsMax, letterKeysMax, type NodeId } from "@varve/model";
 import { jobMethods } from "@varve/proto";
 import { required } from "../admin/values.ts";
 import { rpcsOf } from "./rpc.ts";
@@ -37,5 +37,6 @@ export const jobOperations: Operations<JobApi> = defineOperations<JobApi, JobSer
       resultBounds: { updates: awaitedJobsMax },
       waitMs: ({ maxWaitMs }) => Math.min(maxWaitMs, awaitJobsMsMax),
     },
+    locateDeadLetters: { route: "leader", request: ["*"], bounds: { keys: letterKeysMax }, result: "ranges" },
   },
 );

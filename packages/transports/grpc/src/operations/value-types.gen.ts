@@ -98,6 +98,7 @@ export interface QueueService {
 export interface JobService {
   readonly describeJob: Rpc<ValueCodec<DescribeJobRequestInput, DescribeJobRequest, never>, ValueCodec<DescribeJobResponseInput, DescribeJobResponse, never>>;
   readonly awaitJobs: Rpc<ValueCodec<AwaitJobsRequestInput, AwaitJobsRequest, "jobs">, ValueCodec<AwaitJobsResponseInput, AwaitJobsResponse, "updates">>;
+  readonly locateDeadLetters: Rpc<ValueCodec<LocateDeadLettersRequestInput, LocateDeadLettersRequest, "keys">, ValueCodec<LocateDeadLettersResponseInput, LocateDeadLettersResponse, "ranges">>;
 }
 
 export interface JobCoordinationService {
@@ -3163,6 +3164,33 @@ export type AwaitJobsRequestInput = {
   readonly jobs?: readonly AwaitedJobInput[] | undefined;
   readonly maxWaitMs?: number | undefined;
   readonly untilRead?: boolean | undefined;
+};
+
+export type LetterRange = {
+  readonly from: number;
+  readonly to: number;
+};
+export type LetterRangeInput = {
+  readonly from?: number | undefined;
+  readonly to?: number | undefined;
+};
+
+export type LocateDeadLettersResponse = {
+  readonly ranges: readonly LetterRange[];
+};
+export type LocateDeadLettersResponseInput = {
+  readonly ranges?: readonly LetterRangeInput[] | undefined;
+};
+
+export type LocateDeadLettersRequest = {
+  readonly id: PartitionId;
+  readonly keys: readonly string[];
+  readonly fromOffset: Offset;
+};
+export type LocateDeadLettersRequestInput = {
+  readonly id: PartitionId;
+  readonly keys?: readonly string[] | undefined;
+  readonly fromOffset?: number | undefined;
 };
 
 export type ClaimJobsResponse = {

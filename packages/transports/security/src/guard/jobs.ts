@@ -35,6 +35,11 @@ export function guardJobs(jobs: JobApi, caller: Caller, topics: TopicAccess): Jo
       await requireReader(lookup.groupId, [job.position], signal);
       return redacted(job);
     },
+    async locateDeadLetters(query, signal) {
+      await topics.learn([query.id], signal);
+      throwIfFailed(topics.check("read", query.id));
+      return jobs.locateDeadLetters(query, signal);
+    },
     async awaitJobs(request, signal) {
       const positions = request.jobs.map(({ position }) => position);
       await requireReader(request.groupId, positions, signal);
