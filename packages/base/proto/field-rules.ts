@@ -47,6 +47,8 @@ export const fieldRules: Readonly<Record<string, FieldRule>> = {
   "CreateTopicsResponse.metadata_version": { isOptional: true },
   "DeleteTopicsResponse.metadata_version": { isOptional: true },
   "DescribeTopicsResponse.metadata_version": { isOptional: true },
+  "DescribeTrafficResponse.busy_ms": { isOptional: true },
+  "DescribeTrafficResponse.cpu_ms": { isOptional: true },
   "MetadataVersion.index": { range: 0 },
   "DeleteRecordsEntry.before_offset": { name: "before" },
   "DescribeArchivedTopicResponse.growths": { isOptional: true },

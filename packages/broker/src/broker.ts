@@ -279,7 +279,7 @@ export function createBroker(
       metadata,
       partitions,
     }),
-    metrics: brokerMetrics(metrics, metadata),
+    metrics: brokerMetrics(metrics, metadata, options.processUsage),
   };
   reportProducerState(context);
   const duplicates = new DuplicateFindings(nodeId, clock);

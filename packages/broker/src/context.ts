@@ -17,6 +17,7 @@ import type { ProducerIds } from "./controller-link/producer-ids.ts";
 import type { HealthSources } from "./health-sources.ts";
 import type { Membership } from "./membership/membership.ts";
 import type { AppliedMetadata } from "./metadata/applied-metadata.ts";
+import type { ProcessUsage } from "./observations/resource-monitor.ts";
 import type { Partitions } from "./partitions.ts";
 import type { Repairs } from "./repair/repairs.ts";
 import type { Tiering } from "./tiering/tiering.ts";
@@ -50,6 +51,8 @@ export interface BrokerMetrics {
   readonly topics: TopicTraffic;
   readonly followerFetchedBytes: Counter;
   readonly redirectedFetches: Counter;
+  /** Undefined if the broker shares its process, as in a test cluster. */
+  readonly processUsage: (() => ProcessUsage) | undefined;
 }
 
 /**
@@ -114,8 +117,13 @@ export interface BrokerContext {
   readonly redirects: Pick<ClientRedirects, "isRedirecting" | "redirectReader" | "whileCoordinating">;
 }
 
-export function brokerMetrics(metrics: Metrics, metadata: BrokerContext["metadata"]): BrokerMetrics {
+export function brokerMetrics(
+  metrics: Metrics,
+  metadata: BrokerContext["metadata"],
+  processUsage?: () => ProcessUsage,
+): BrokerMetrics {
   return {
+    processUsage,
     topics: new TopicTraffic(metrics, () => metadata.image),
     producedRecords: new ReadableCounter(metrics, "varve_produced_records_total", "Records that were appended."),
     producedBytes: new ReadableCounter(

@@ -154,6 +154,20 @@ test("denials exit with 4 until an ACL allows the operation", async () => {
   expect(await carol("consume orders --group carol-1")).toMatchObject({ code: 0, out: "one\none\n" });
 });
 
+test("bench needs only its own prefix, and says that it may not read the brokers' load", async () => {
+  const bench = "bench e2e --group --rate 1 -p 1 --warmup 0 --duration 200ms --timeout 60s --quiet";
+  const carol = () => as(byCertificate("carol"), bench);
+  await admin("acl allow carol all --topic-prefix varve-bench-");
+  const denied = await carol();
+  expect(denied).toMatchObject(failure(4, "varve acl allow"));
+  expect(denied.err).not.toContain("could not delete");
+  await admin("acl allow carol all --group-prefix varve-bench-");
+  const allowed = await carol();
+  expect(allowed.err).toBe("");
+  expect(allowed.out).toMatch(/Stored: \d.*Could not read the load of the brokers: .*cluster/s);
+  expect((await admin("topic ls")).out + (await admin("group ls")).out).not.toContain("varve-bench-");
+});
+
 test("a producer's role covers its transactional ids, and a consumer's does not", async () => {
   const { acls } = await adminJson(
     "acl allow carol --producer --consumer --topic orders --transactional-id-prefix pay- --dry-run",

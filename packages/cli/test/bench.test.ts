@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect, type Varve } from "@varve/client";
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from "vitest";
+import { highestRate, LatencyHistogram } from "../src/load/index.ts";
 import { closedAddress, server, startServer, varve, watch } from "./in-process.ts";
 
 const patience = { timeout: 60_000 };
@@ -26,6 +27,7 @@ beforeAll(async () => {
 
 afterEach(async () => {
   expect(await topics(client)).toEqual([bystander]);
+  expect(await client.admin.groups.list()).toEqual([]);
   expect([await offsetSum(bystander, "earliest"), await offsetSum(bystander, "latest")]).toEqual([0, 1]);
 });
 
@@ -36,10 +38,11 @@ test.each([
   "produce --acks none --size 8",
   "produce --size 4MiB -p 1 -c durability=replicated",
   "e2e --clients 3 -p 2 --acks leader",
+  "e2e --group --keys 10 --clients 2 -p 3",
 ])("bench %s reports throughput and percentiles as JSON", async (line) => {
   const { code, out, err } = await bench(`${line} --format json --quiet`);
-  expect({ code, err }).toEqual({ code: 0, err: "" });
-  const { workload, records, latencyMs } = JSON.parse(out);
+  const { workload, records, latencyMs, rateSustained } = JSON.parse(out);
+  expect({ code, err }).toEqual({ code: rateSustained === false ? 7 : 0, err: "" });
   expect(workload).toMatchObject({ mode: line.split(" ")[0], replicationFactor: 1 });
   expect(records).toBeGreaterThan(0);
   expect(Object.keys(latencyMs)).toEqual(["p50", "p90", "p99", "p999", "max"]);
@@ -47,10 +50,47 @@ test.each([
   expect(latencyMs.p99).toBeGreaterThanOrEqual(latencyMs.p50);
 });
 
-test("bench consume reports throughput alone", async () => {
+test("the report has the bytes stored, with keys and after compression, and the load", async () => {
+  const report = async (flags: string) => JSON.parse((await bench(`produce --size 1000 ${flags} --format json`)).out);
+  const plain = await report("--keys 10");
+  expect(plain.stored.bytesPerRecord).toBeGreaterThanOrEqual(1_000 + "key-0".length + 7);
+  expect(plain).toMatchObject({
+    brokers: [{ id: 1, busy: expect.any(Number), cpuCores: expect.any(Number) }],
+    client: { busy: expect.any(Number), isSaturated: expect.any(Boolean) },
+  });
+  expect((await report("--compression gzip --linger 50ms")).stored.bytesPerRecord).toBeLessThan(1_000);
+});
+
+test("no percentile is above the maximum", () => {
+  const latencies = new LatencyHistogram();
+  latencies.record(1_000_001);
+  expect(latencies.summary()).toMatchObject({ p50: 1_000_001, p999: 1_000_001, max: 1_000_001 });
+});
+
+test.each([99_999, 60_000, 7_000, 300])("the search ends near a limit of %i, and never above it", async (limit) => {
+  const rate = await highestRate(100_000, async (tried) => tried <= limit);
+  expect(rate).toBeLessThanOrEqual(limit);
+  expect(rate).toBeGreaterThan(0.8 * limit);
+});
+
+test("a search in which no rate holds finds none", async () => {
+  expect(await highestRate(100_000, async () => false)).toBe(0);
+});
+
+test("--p99 reports the run at the highest rate that held", async () => {
+  const { code, out } = await bench("e2e --p99 60s -p 1 --format json --quiet");
+  const { workload, search } = JSON.parse(out);
+  const held = search.runs.filter((run: { rateSustained?: boolean }) => run.rateSustained);
+  expect(search.runs[0].rate).toBeNull();
+  expect(search.highestRate).toBe(held.at(-1)?.rate ?? 0);
+  expect(workload.rate).toBe(search.highestRate || search.runs.at(-1).rate);
+  expect(code).toBe(held.length > 0 ? 0 : 7);
+});
+
+test("bench consume reports no latency", async () => {
   const { code, out } = await bench("consume --clients 2 --disk 4MiB");
   expect(code).toBe(0);
-  expect(out).toMatch(/^Throughput: [\d,]+ records\/s, .*\n$/);
+  expect(out).toMatch(/^Throughput: [\d,]+ records\/s, .*\nStored: /);
 });
 
 test("a rate is never exceeded", async () => {
@@ -59,11 +99,17 @@ test("a rate is never exceeded", async () => {
   expect(records).toBeLessThanOrEqual(1 + (performance.now() - startMs) / 50);
 });
 
-test("an impossible rate is reported", async () => {
-  expect((await bench("e2e --rate 100000000")).out).toContain("--rate 100000000 was not sustained");
+test("an impossible rate exits with 7, and its unsent records count in the latency", async () => {
+  expect(await bench("e2e --rate 100000000")).toMatchObject({
+    code: 7,
+    out: expect.stringContaining("--rate 100000000 was not sustained"),
+  });
+  const { code, out } = await bench("produce --rate 100000000 --p99 100ms --format json");
+  expect(code).toBe(7);
+  expect(JSON.parse(out)).toMatchObject({ rateSustained: false, p99Held: false });
 });
 
-test.each(["produce", "e2e"])(
+test.each(["produce", "e2e", "e2e --group"])(
   "bench %s shows progress, stays within --disk and cleans up when interrupted",
   async (mode) => {
     const running = watch(
@@ -82,6 +128,10 @@ test.each([
   ["produce -p 100 --disk 1MiB", 2, "--disk must be at least 50MiB"],
   ["consume -c segment.bytes=1GiB", 2, "--config cannot set segment.bytes"],
   ["e2e -c durability=maybe", 2, "durability must be"],
+  ["produce --keys 0", 2, "--keys must be"],
+  ["produce --group", 2, "unknown option"],
+  ["e2e --p99 5ms --linger 5ms", 2, "--p99 must be above --linger"],
+  ["e2e --group -c max.message.bytes=100", 1, "MESSAGE_TOO_LARGE"],
   ["produce -r 3", 1, "INVALID_REPLICATION_FACTOR"],
   ["produce -c max.message.bytes=100", 1, "MESSAGE_TOO_LARGE"],
 ])("bench %s fails without a result", async (line, code, message) => {

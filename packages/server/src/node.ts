@@ -138,7 +138,8 @@ export async function startNodeServer(
       const { userCPUTime, systemCPUTime, fsRead, fsWrite } = process.resourceUsage();
       // Linux counts blocks of 512 bytes. Other systems count operations, which understates the work.
       const diskBytes = 512 * (fsRead + fsWrite);
-      return { cpuMs: (userCPUTime + systemCPUTime) / 1000, diskBytes, coresMax: cgroupCores(readSystemFile) };
+      const busyMs = performance.eventLoopUtilization().active;
+      return { cpuMs: (userCPUTime + systemCPUTime) / 1000, busyMs, diskBytes, coresMax: cgroupCores(readSystemFile) };
     },
     loopDelayMs,
     memoryCapacity,

@@ -133,6 +133,10 @@ export interface BrokerTraffic {
   /** The total size of the produced record batches, as stored. */
   readonly producedBytes: number;
   readonly fetchedBytes: number;
+  /** The CPU time of the broker's process, including replication. Absent from 0.5.0 and from a test cluster. */
+  readonly cpuMs?: number | undefined;
+  /** How long the broker's main thread has not been idle. Absent when `cpuMs` is. */
+  readonly busyMs?: number | undefined;
 }
 
 export interface ReplicaSize {

@@ -772,12 +772,16 @@ export interface DescribeTrafficResponseInput {
   producedRecords?: number | undefined;
   producedBytes?: number | undefined;
   fetchedBytes?: number | undefined;
+  cpuMs?: number | undefined;
+  busyMs?: number | undefined;
 }
 export interface DescribeTrafficResponse {
   timeMs: number;
   producedRecords: number;
   producedBytes: number;
   fetchedBytes: number;
+  cpuMs?: number | undefined;
+  busyMs?: number | undefined;
 }
 
 export interface PartitionToElectInput {

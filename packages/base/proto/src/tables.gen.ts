@@ -342,6 +342,8 @@ export const DescribeTrafficResponse: Table = () => ({ name: "DescribeTrafficRes
   { number: 2, name: "producedRecords", type: "int64", as: "safeInteger" },
   { number: 3, name: "producedBytes", type: "int64", as: "safeInteger" },
   { number: 4, name: "fetchedBytes", type: "int64", as: "safeInteger" },
+  { number: 5, name: "cpuMs", type: "int64", label: "optional", as: "safeInteger", isOptional: true },
+  { number: 6, name: "busyMs", type: "int64", label: "optional", as: "safeInteger", isOptional: true },
 ] });
 export const PartitionToElect: Table = () => ({ name: "PartitionToElect", fields: [
   { number: 1, name: "topicId", type: "bytes", as: "uuid" },

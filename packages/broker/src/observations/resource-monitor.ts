@@ -22,6 +22,8 @@ const keptSeconds = 30;
 /** The CPU time and disk I/O that the process has used since it started. */
 export interface ProcessUsage {
   readonly cpuMs: number;
+  /** How long the main thread has not been idle. */
+  readonly busyMs?: number;
   /** Bytes read from and written to the device. Reads from the page cache do not count. */
   readonly diskBytes: number;
   /** The CPU quota of the process's cgroups, in cores. Infinity or absent if it has none. */

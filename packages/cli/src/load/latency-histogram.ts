@@ -27,8 +27,8 @@ export class LatencyHistogram {
     return this.#histogram.totalCount;
   }
 
-  record(micros: number): void {
-    this.#histogram.recordValue(Math.min(microsMax, Math.max(1, Math.round(micros))));
+  record(micros: number, count = 1): void {
+    this.#histogram.recordValueWithCount(Math.min(microsMax, Math.max(1, Math.round(micros))), count);
   }
 
   clear(): void {
@@ -37,7 +37,9 @@ export class LatencyHistogram {
 
   /** Returns the latency percentiles. The histogram must have at least one sample. */
   summary(): LatencySummary {
-    const at = (percentile: number) => this.#histogram.getValueAtPercentile(percentile);
-    return { count: this.count, p50: at(50), p90: at(90), p99: at(99), p999: at(99.9), max: this.#histogram.maxValue };
+    const max = this.#histogram.maxValue;
+    // A percentile is the upper end of its bucket, which may be above every sample.
+    const at = (percentile: number) => Math.min(max, this.#histogram.getValueAtPercentile(percentile));
+    return { count: this.count, p50: at(50), p90: at(90), p99: at(99), p999: at(99.9), max };
   }
 }

@@ -7,6 +7,6 @@ import { runBench } from "./run-bench.ts";
 export function run(invocation: Invocation<ReadFlags>): Promise<number> {
   return runBench("consume", {
     ...invocation,
-    flags: { ...invocation.flags, rate: undefined, acks: "all", linger: 5 },
+    flags: { ...invocation.flags, rate: undefined, p99: undefined, group: false, acks: "all", linger: 5 },
   });
 }

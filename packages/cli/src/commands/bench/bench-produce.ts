@@ -5,5 +5,5 @@ import type { WriteFlags } from "./flags.ts";
 import { runBench } from "./run-bench.ts";
 
 export function run(invocation: Invocation<WriteFlags>): Promise<number> {
-  return runBench("produce", invocation);
+  return runBench("produce", { ...invocation, flags: { ...invocation.flags, group: false } });
 }

@@ -2,7 +2,7 @@
 
 import { type Command, command } from "../../definition/command.ts";
 import { connectionFlags, formatFlags, timeoutFlags } from "../../definition/flag-tables.ts";
-import { sendFlags, workloadFlags } from "./flags.ts";
+import { groupFlags, sendFlags, workloadFlags } from "./flags.ts";
 
 const common = { ...formatFlags, ...connectionFlags, ...timeoutFlags, ...workloadFlags };
 const shared = ["format", "bootstrap", "timeout"];
@@ -27,7 +27,7 @@ export const benchCommands: readonly Command[] = [
   command({
     path: "bench e2e",
     about: "Measure latency from producer to consumer on a temporary topic",
-    flags: { ...common, ...sendFlags, rate: { ...sendFlags.rate, default: 1_000 } },
+    flags: { ...common, ...sendFlags, ...groupFlags },
     shared,
     example: "bench e2e --rate 2000 --format json",
     load: () => import("./bench-e2e.ts"),

@@ -13,6 +13,7 @@ export const workloadFlags = {
     default: 1_024,
     about: "Size of each record's value",
   },
+  keys: { kind: "count", value: "n", min: 1, max: 1e9, about: "Give each record one of this many keys, at random" },
   partitions: {
     kind: "count",
     short: "p",
@@ -87,7 +88,15 @@ export const sendFlags = {
     value: "n",
     min: 1,
     max: 100_000_000,
-    about: "Send this many records per second over all clients, instead of at full speed",
+    about:
+      "Send this many records per second over all clients, and exit with 7 if that is missed. Without it or --p99, produce sends at full speed and e2e at 1000",
+  },
+  p99: {
+    kind: "ms",
+    value: "duration",
+    min: 1,
+    max: 60_000,
+    about: "Search for the highest rate that holds this p99 latency; with --rate, exit with 7 if that rate does not",
   },
   acks: {
     kind: "choice",
@@ -106,5 +115,11 @@ export const sendFlags = {
 } as const;
 sendFlags satisfies FlagTable;
 
+export const groupFlags = {
+  group: { kind: "switch", about: "Read as a temporary consumer group, with one member per client" },
+} as const;
+groupFlags satisfies FlagTable;
+
 export type ReadFlags = typeof formatFlags & typeof connectionFlags & typeof timeoutFlags & typeof workloadFlags;
 export type WriteFlags = ReadFlags & typeof sendFlags;
+export type EndToEndFlags = WriteFlags & typeof groupFlags;

@@ -1,34 +1,8 @@
 // Formats the progress and the result of a benchmark.
 
-import type { BenchmarkResult, Workload } from "../../load/index.ts";
-import { counted, grouped, sized } from "../../terminal/table.ts";
-
-/** A benchmark's results as `--format json` prints them. Byte counts cover record values, before compression. */
-export interface Figures {
-  readonly seconds: number;
-  readonly records: number;
-  readonly recordsPerSecond: number;
-  readonly bytesPerSecond: number;
-  readonly latencyMs?: Readonly<Record<"p50" | "p90" | "p99" | "p999" | "max", number>>;
-}
-
-/** The fraction of --rate below which a benchmark reports that it missed the rate. */
-const sustainedShare = 0.95;
-
-export function figuresOf({ valueBytes }: Workload, { seconds, records, latencyMicros }: BenchmarkResult): Figures {
-  const totals = {
-    seconds: Number(seconds.toFixed(3)),
-    records,
-    recordsPerSecond: Math.round(records / seconds),
-    bytesPerSecond: Math.round((records * valueBytes) / seconds),
-  };
-  if (latencyMicros === undefined) return totals;
-  const { p50, p90, p99, p999, max } = latencyMicros;
-  return {
-    ...totals,
-    latencyMs: { p50: p50 / 1_000, p90: p90 / 1_000, p99: p99 / 1_000, p999: p999 / 1_000, max: max / 1_000 },
-  };
-}
+import type { BrokerLoad, Workload } from "../../load/index.ts";
+import { counted, grouped, printable, sized } from "../../terminal/table.ts";
+import type { Figures, Report } from "./figures.ts";
 
 export function progressLine(phase: string, figures: Figures): string {
   const { seconds, latencyMs } = figures;
@@ -36,21 +10,47 @@ export function progressLine(phase: string, figures: Figures): string {
   return `${phase} ${seconds.toFixed(0)} s: ${throughput(figures)}${latency}`;
 }
 
-export function resultText({ mode, rate, acks }: Workload, figures: Figures): string {
-  const { records, seconds, latencyMs } = figures;
-  const lines = [`Throughput: ${throughput(figures)} (${counted(records, "record")} in ${seconds.toFixed(1)} s)`];
+export function resultText({ mode, rate, acks, p99Ms }: Workload, report: Report): string {
+  const { records, seconds, latencyMs, stored, brokers, brokersError, client } = report;
+  const lines = [`Throughput: ${throughput(report)} (${counted(records, "record")} in ${seconds.toFixed(1)} s)`];
   if (latencyMs !== undefined) {
     const label = mode === "e2e" ? "End-to-end" : acks === "none" ? "Send" : "Ack";
     const percentiles = Object.entries(latencyMs).map(
       ([name, ms]) => `${name === "p999" ? "p99.9" : name} ${duration(ms)}`,
     );
     lines.push(`${label} latency: ${percentiles.join(", ")}`);
-    if (rate === undefined)
-      lines.push("At full speed, latency is mostly queueing. Use --rate to measure it at a fixed load.");
-    else if (records + 1 < sustainedShare * rate * seconds)
-      lines.push(`--rate ${rate} was not sustained; latency includes the backlog.`);
   }
+  const growth = stored?.bytesPerSecond === undefined ? "" : `; all replicas grow by ${sized(stored.bytesPerSecond)}/s`;
+  lines.push(
+    `Stored: ${stored ? `${grouped(stored.bytesPerRecord)} B per record and replica${growth}` : "unknown"}`,
+    ...brokers.map(brokerLine),
+    `This client: ${percent(client.busy)} busy`,
+  );
+  if (brokersError !== undefined)
+    lines.push(`Could not read the load of ${brokers.length > 0 ? "all" : "the"} brokers: ${printable(brokersError)}`);
+  if (latencyMs !== undefined && rate === undefined)
+    lines.push("At full speed, latency is mostly queueing. Use --rate to measure it at a fixed load.");
+  if (report.rateSustained === false) lines.push(`--rate ${rate} was not sustained; latency includes the backlog.`);
+  if (report.p99Held === false) lines.push(`p99 was above ${p99Ms} ms.`);
+  if (client.isSaturated) lines.push(clientLimitLine);
   return lines.join("\n");
+}
+
+const clientLimitLine =
+  "This client was the limit, so the cluster may take more. Run the command several times at once, on other cores.";
+
+export function searchText(p99Ms: number, rate: number, isClientLimit: boolean): string {
+  if (rate === 0) return `No rate held a p99 of ${p99Ms} ms.`;
+  const found = `Highest rate with a p99 of at most ${p99Ms} ms: ${grouped(rate)} records/s`;
+  return isClientLimit ? `${found}\n${clientLimitLine}` : found;
+}
+
+function brokerLine({ id, busy, cpuCores }: BrokerLoad): string {
+  return `Broker ${id}: ${busy === undefined ? "did not report its load" : `${percent(busy)} busy, ${cpuCores} cores`}`;
+}
+
+function percent(share: number): string {
+  return `${Math.round(100 * share)}%`;
 }
 
 function throughput({ recordsPerSecond, bytesPerSecond }: Figures): string {

@@ -2,14 +2,15 @@
 
 import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
-import { ClusterError, type Varve } from "@varve/client";
+import { type Admin, ClusterError, type GroupConsumer, type Varve } from "@varve/client";
 import { anySignal } from "@varve/runtime";
 import type { LatencySummary } from "../latency-histogram.ts";
-import { OpenLoop } from "../open-loop.ts";
+import { startLoadMeter } from "./load-meter.ts";
 import { Traffic } from "./traffic.ts";
 import {
   type BenchmarkProgress,
   type BenchmarkResult,
+  type Measurement,
   type Phase,
   retainedRecordsMax,
   type Workload,
@@ -24,6 +25,8 @@ export interface BenchmarkOptions {
    * producers.
    */
   readonly clients: readonly Varve[];
+  /** Reads sizes and load. It belongs to another client, so that its calls do not wait behind records. */
+  readonly admin: Admin;
   /** An empty topic, whose records the benchmark may delete. */
   readonly topic: string;
   readonly workload: Workload;
@@ -37,6 +40,7 @@ export class Benchmark {
   readonly #stop = new AbortController();
   readonly #signal: AbortSignal;
   readonly #traffic: Traffic;
+  #members: readonly GroupConsumer[] = [];
   readonly #fail = (error: unknown): void => this.#stop.abort(error);
 
   constructor(options: BenchmarkOptions) {
@@ -58,24 +62,38 @@ export class Benchmark {
       return await (workload.mode === "consume" ? this.#readBacklog() : this.#write());
     } finally {
       this.#stop.abort();
+      // Only an empty group can be deleted.
+      await Promise.allSettled(this.#members.map(({ closed }) => closed));
     }
   }
 
   async #write(): Promise<BenchmarkResult> {
-    const { clients, workload } = this.#options;
-    const { mode, rate, partitions } = workload;
+    const { clients, admin, workload } = this.#options;
+    const { mode, partitions } = workload;
     const traffic = this.#traffic;
-    if (mode === "e2e") {
+    if (workload.group) await this.#joinGroup();
+    else if (mode === "e2e") {
       const shares = Map.groupBy(new Array(partitions).keys(), (partition) => clients[partition % clients.length]!);
       for (const [client, share] of shares) traffic.tail(client, share).catch(this.#fail);
     }
-    traffic.trim(clients[0]!.admin).catch(this.#fail);
-    traffic.produce(clients, rate === undefined ? undefined : new OpenLoop(performance.now(), rate)).catch(this.#fail);
-    const completed = () => (mode === "e2e" ? traffic.received : traffic.acked);
-    const result = await this.#measure(completed);
-    // The slowest records are still in flight, and belong in the percentiles.
-    await this.#drain(completed);
-    return { ...result, latencyMicros: this.#latency() };
+    traffic.trim(admin).catch(this.#fail);
+    traffic.startSchedule();
+    traffic.produce(clients).catch(this.#fail);
+    return this.#measure(() => (mode === "e2e" ? traffic.received : traffic.acked));
+  }
+
+  /** Waits until the members share all partitions evenly, so that no rebalance is timed. */
+  async #joinGroup(): Promise<void> {
+    const { clients, topic, workload } = this.#options;
+    const options = { group: topic, from: "earliest", signal: this.#signal } as const;
+    this.#members = clients.map((client) => client.consume(topic, options));
+    for (const member of this.#members) this.#traffic.time(member.batches()).catch(this.#fail);
+    const isEven = () => {
+      const counts = this.#members.map(({ assignment }) => assignment.length);
+      const total = counts.reduce((sum, count) => sum + count);
+      return total === workload.partitions && Math.max(...counts) - Math.min(...counts) <= 1;
+    };
+    await this.#phase("join", () => 0, isEven);
   }
 
   async #readBacklog(): Promise<BenchmarkResult> {
@@ -83,7 +101,7 @@ export class Benchmark {
     const traffic = this.#traffic;
     const acked = () => traffic.acked;
     traffic.sentMax = retainedRecordsMax(workload);
-    traffic.produce(clients, undefined).catch(this.#fail);
+    traffic.produce(clients).catch(this.#fail);
     await this.#phase(
       "fill",
       acked,
@@ -95,23 +113,28 @@ export class Benchmark {
   }
 
   async #measure(completed: () => number): Promise<BenchmarkResult> {
-    const { warmupMs, durationMs } = this.#options.workload;
+    const { admin, workload } = this.#options;
+    const { mode, warmupMs, durationMs } = workload;
+    const traffic = this.#traffic;
     await this.#phase("warmup", completed, (elapsedMs) => elapsedMs >= warmupMs);
-    this.#traffic.latencies.clear();
+    const endLoadMeter = await startLoadMeter(admin, this.#signal);
+    traffic.startSchedule();
+    traffic.latencies.clear();
     const before = completed();
-    return this.#phase("measure", completed, (elapsedMs) => elapsedMs >= durationMs && completed() > before);
+    const isOver = (elapsedMs: number) => elapsedMs >= durationMs && completed() > before;
+    const measured = await this.#phase("measure", completed, isOver);
+    // The slowest records are still in flight, and belong in the percentiles.
+    const [load] = await Promise.all([endLoadMeter(), mode !== "consume" && this.#drain(completed)]);
+    const storedBytesPerRecord = await traffic.storedBytesPerRecord(admin);
+    return { ...measured, latencyMicros: this.#latency(), storedBytesPerRecord, load };
   }
 
   async #drain(completed: () => number): Promise<void> {
-    this.#traffic.sentMax = this.#traffic.sent;
+    this.#traffic.stop();
     await this.#phase("drain", completed, () => completed() >= this.#traffic.sent);
   }
 
-  async #phase(
-    phase: Phase,
-    completed: () => number,
-    isOver: (elapsedMs: number) => boolean,
-  ): Promise<BenchmarkResult> {
+  async #phase(phase: Phase, completed: () => number, isOver: (elapsedMs: number) => boolean): Promise<Measurement> {
     const { timeoutMs, lingerMs, rate } = this.#options.workload;
     const stallMs = timeoutMs + lingerMs + (rate === undefined ? 0 : 1_000 / rate);
     const startMs = performance.now();
@@ -126,9 +149,10 @@ export class Benchmark {
       if (isOver(elapsedMs)) return result();
       if (records > last.records) last = { records, elapsedMs };
       if (elapsedMs - last.elapsedMs > stallMs) {
+        const stall = phase === "join" ? "the group was not assigned its partitions" : "no record was delivered";
         throw new ClusterError(
           "REQUEST_TIMED_OUT",
-          `no record was delivered for ${timeoutMs} ms; is a broker down, or its disk full?`,
+          `${stall} for ${timeoutMs} ms; is a broker down, or its disk full?`,
         );
       }
       if (elapsedMs - reportedMs < progressMs) continue;

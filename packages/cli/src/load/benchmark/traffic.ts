@@ -1,12 +1,12 @@
 // The loops that produce, consume and delete a benchmark's records.
 
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
-import type { Admin, Offset, Varve } from "@varve/client";
+import type { Admin, ConsumedBatch, Offset, Varve } from "@varve/client";
 import { offsetZero } from "@varve/model";
 import { LatencyHistogram } from "../latency-histogram.ts";
-import type { OpenLoop } from "../open-loop.ts";
+import { OpenLoop } from "../open-loop.ts";
 import { sentMsOf, Values } from "./values.ts";
-import { retainedRecordsMax, type Workload } from "./workload.ts";
+import { keyOf, retainedRecordsMax, type Workload } from "./workload.ts";
 
 /**
  * The limits on unacknowledged data over all of a benchmark's producers. The record limit bounds the memory of
@@ -14,10 +14,10 @@ import { retainedRecordsMax, type Workload } from "./workload.ts";
  */
 const unackedBytesMax = 16_777_216;
 const unackedRecordsMax = 50_000;
-/** A record sent this soon after its scheduled time counts as on time, since Node's timers are no more precise. */
-const timerSlackMs = 2;
 const sendSliceMs = 1;
 const trimPollMs = 20;
+/** In how many steps the waits of unsent records are added to the latencies. */
+const unsentSteps = 1_000;
 
 export class Traffic {
   sent = 0;
@@ -33,6 +33,8 @@ export class Traffic {
   readonly #values: Values;
   readonly #consumedOffsets: Offset[];
   #deleted = 0;
+  #schedule: OpenLoop | undefined;
+  #storedBytes: Promise<number | undefined> | undefined;
 
   constructor(topic: string, workload: Workload, signal: AbortSignal, fail: (error: unknown) => void) {
     this.#topic = topic;
@@ -43,9 +45,27 @@ export class Traffic {
     this.#consumedOffsets = new Array<Offset>(workload.partitions).fill(offsetZero);
   }
 
-  /** Produces records through the clients in turn: at the schedule's rate, or without one as fast as acks allow. */
-  async produce(clients: readonly Varve[], schedule: OpenLoop | undefined): Promise<void> {
-    const { acks, compression, lingerMs, batchBytes, valueBytes } = this.#workload;
+  /** Starts the schedule of the workload's rate from now. Records that are overdue are dropped from it. */
+  startSchedule(): void {
+    const { rate } = this.#workload;
+    if (rate !== undefined)
+      this.#schedule = new OpenLoop(Math.max(performance.now(), this.#schedule?.nextMs ?? 0), rate);
+  }
+
+  /** Stops producing. Overdue records count with their wait so far, or a stall at the end would be hidden. */
+  stop(): void {
+    this.sentMax = this.sent;
+    if (this.#schedule === undefined) return;
+    const lateMs = performance.now() - this.#schedule.nextMs;
+    const unsent = Math.floor((lateMs * this.#workload.rate!) / 1_000);
+    const steps = Math.min(unsent, unsentSteps);
+    for (let step = 1; step <= steps; step += 1)
+      this.latencies.record((1_000 * lateMs * step) / steps, Math.round(unsent / steps));
+  }
+
+  /** Produces records through the clients in turn: on the schedule, or without one as fast as acks allow. */
+  async produce(clients: readonly Varve[]): Promise<void> {
+    const { acks, compression, lingerMs, batchBytes, valueBytes, keys } = this.#workload;
     const signal = this.#signal;
     const bufferBytes = Math.max(2 * batchBytes, Math.floor(unackedBytesMax / clients.length));
     const producers = clients.map((client) =>
@@ -62,32 +82,46 @@ export class Traffic {
         continue;
       }
       const isFull = this.sent - this.acked >= unackedMax || this.sent - this.#deleted >= retainedMax;
-      if (isFull || (schedule !== undefined && schedule.nextMs > nowMs)) {
+      if (isFull || (this.#schedule?.nextMs ?? 0) > nowMs) {
         await sleep(1);
         continue;
       }
-      const dueMs = schedule?.take(nowMs) ?? nowMs;
-      const sinceMs = nowMs - dueMs > timerSlackMs ? dueMs : nowMs;
+      const dueMs = this.#schedule?.take(nowMs) ?? nowMs;
+      const key = keys === undefined ? undefined : keyOf(Math.floor(Math.random() * keys));
       const producer = producers[this.sent++ % producers.length]!;
-      const hasSpace = producer.post(this.#topic, { value: this.#values.next(sinceMs) }, (error) =>
-        this.#onAck(sinceMs, error),
+      const hasSpace = producer.post(this.#topic, { key, value: this.#values.next(dueMs) }, (error) =>
+        this.#onAck(dueMs, error),
       );
       if (!hasSpace) await producer.ready({ signal });
     }
   }
 
-  /** Reads new records as they arrive, and times each from its send. */
+  /** Reads the partitions' new records as they arrive. */
   async tail(client: Varve, partitions: readonly number[]): Promise<void> {
-    for await (const batch of client
-      .consume(this.#topic, { from: "earliest", partitions, signal: this.#signal })
-      .batches()) {
+    await this.time(client.consume(this.#topic, { from: "earliest", partitions, signal: this.#signal }).batches());
+  }
+
+  /** Times each record from when it was due. */
+  async time(batches: AsyncIterable<ConsumedBatch>): Promise<void> {
+    for await (const batch of batches) {
       const nowMs = performance.now();
-      batch.forEach(({ value }) => {
+      const consumed = this.#consumedOffsets[batch.partition]!;
+      batch.forEach(({ offset, value }) => {
+        // A rebalance may deliver a record again.
+        if (offset < consumed) return;
         this.received += 1;
         this.latencies.record((nowMs - sentMsOf(value!)) * 1_000);
       });
-      this.#consumedOffsets[batch.partition] = batch.nextOffset;
+      if (batch.nextOffset > consumed) this.#consumedOffsets[batch.partition] = batch.nextOffset;
     }
+  }
+
+  /** A record's size in one replica. It is read once, before a deletion leaves part of a segment behind. */
+  storedBytesPerRecord(admin: Admin): Promise<number | undefined> {
+    this.#storedBytes ??= admin
+      .describeSizes([this.#topic], { signal: this.#signal })
+      .then(([topic]) => (topic?.bytes && topic.records ? topic.bytes / topic.records : undefined));
+    return this.#storedBytes;
   }
 
   /** Consumes and decodes the whole topic from its start, again and again until the benchmark ends. */
@@ -114,6 +148,7 @@ export class Traffic {
       await sleep(trimPollMs, undefined, { signal });
       const finished = isTailed ? this.received : this.acked;
       if (finished - this.#deleted < retainedRecordsMax(this.#workload) / 2) continue;
+      await this.storedBytesPerRecord(admin);
       const entries = this.#consumedOffsets.map((before, partition) => ({ partition, ...(isTailed && { before }) }));
       const logStarts = await admin.deleteRecords(this.#topic, entries, { signal });
       this.#deleted = logStarts.reduce((sum: number, offset) => sum + offset, 0);

@@ -2,6 +2,7 @@
 
 import type { Acks, Codec } from "@varve/client";
 import type { LatencySummary } from "../latency-histogram.ts";
+import type { Load } from "./load-meter.ts";
 
 export interface Workload {
   /** `produce` times acks, `e2e` times delivery to a consumer, and `consume` rereads a backlog. */
@@ -10,6 +11,12 @@ export interface Workload {
   readonly valueBytes: number;
   /** Records per second over all clients. Undefined sends as fast as possible. */
   readonly rate: number | undefined;
+  /** The p99 latency that a run must hold. */
+  readonly p99Ms: number | undefined;
+  /** How many different keys the records have. Undefined sends none. */
+  readonly keys: number | undefined;
+  /** Whether `e2e` reads as a consumer group, which has the topic's name. */
+  readonly group: boolean;
   readonly partitions: number;
   readonly replicationFactor: number | undefined;
   readonly topicConfig: Readonly<Record<string, string>>;
@@ -25,7 +32,7 @@ export interface Workload {
   readonly timeoutMs: number;
 }
 
-export type Phase = "fill" | "warmup" | "measure" | "drain";
+export type Phase = "fill" | "join" | "warmup" | "measure" | "drain";
 
 export interface BenchmarkProgress {
   readonly phase: Phase;
@@ -36,7 +43,13 @@ export interface BenchmarkProgress {
   readonly latencyMicros: LatencySummary | undefined;
 }
 
-export type BenchmarkResult = Omit<BenchmarkProgress, "phase">;
+export type Measurement = Omit<BenchmarkProgress, "phase">;
+
+export interface BenchmarkResult extends Measurement {
+  /** A record's size in one replica, with its key and its share of the batch header. Undefined if it is unknown. */
+  readonly storedBytesPerRecord: number | undefined;
+  readonly load: Load;
+}
 
 /** The smallest disk limit at which each partition's segment holds a full batch. */
 export function diskBytesMin({ partitions, valueBytes, batchBytes }: Workload): number {
@@ -50,8 +63,13 @@ const recordOverheadBytes = 80;
  * The most records that a benchmark keeps in its topic. They get half the disk limit; the other half is for partly
  * deleted segments.
  */
-export function retainedRecordsMax({ diskBytes, valueBytes }: Workload): number {
-  return Math.floor(diskBytes / 2 / (valueBytes + recordOverheadBytes));
+export function retainedRecordsMax({ diskBytes, valueBytes, keys }: Workload): number {
+  const keyBytes = keys === undefined ? 0 : keyOf(keys).length;
+  return Math.floor(diskBytes / 2 / (keyBytes + valueBytes + recordOverheadBytes));
+}
+
+export function keyOf(index: number): string {
+  return `key-${index}`;
 }
 
 export function segmentBytes({ diskBytes, partitions }: Workload): number {

@@ -950,12 +950,16 @@ export type DescribeTrafficResponse = {
   readonly producedRecords: number;
   readonly producedBytes: number;
   readonly fetchedBytes: number;
+  readonly cpuMs?: number;
+  readonly busyMs?: number;
 };
 export type DescribeTrafficResponseInput = {
   readonly timeMs?: number | undefined;
   readonly producedRecords?: number | undefined;
   readonly producedBytes?: number | undefined;
   readonly fetchedBytes?: number | undefined;
+  readonly cpuMs?: number | undefined;
+  readonly busyMs?: number | undefined;
 };
 
 export type DescribeTrafficRequest = {
