@@ -181,7 +181,9 @@ test("a timeout, a signal and closing the client each end a wait", () =>
     const job = varve.job("g", await run(varve.send("t", { value: "x" }, { jobId: "a", ...keep })));
     await expect(run(job.result({ timeoutMs: 12_000 }))).rejects.toMatchObject({
       code: "REQUEST_TIMED_OUT",
-      message: expect.stringMatching(/^no result of the job at t-\d offset 0 \(id "a"\) of queue g has arrived within 12000 ms$/),
+      message: expect.stringMatching(
+        /^no result of the job at t-\d offset 0 \(id "a"\) of queue g has arrived within 12000 ms$/,
+      ),
     });
     const controller = new AbortController();
     const ended = Promise.allSettled([job.result({ signal: controller.signal }), job.result()]);
