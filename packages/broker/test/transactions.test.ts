@@ -178,6 +178,34 @@ test(
   }),
 );
 
+test(
+  "from its second transaction on, a producer's commit waits for two group commits",
+  withProducer(async ({ write, end, sleep, metrics, commit }, first) => {
+    await commit({ kind: "feature-level", level: 9 });
+    const rounds = () => metrics.value("varve_journal_rounds_total");
+    const counts = [];
+    for (let producer = first; counts.length < 3; await sleep(50)) {
+      const before = rounds();
+      await write(producer, 0, "a");
+      producer = await end(producer, "commit");
+      counts.push(rounds() - before);
+    }
+    expect(counts).toEqual([3, 2, 2]);
+  }),
+);
+
+test(
+  "a new coordinator's repeat of a marker does not end the next transaction",
+  withProducer(async ({ write, end, mark, contents }, producer) => {
+    await write(producer, 0, "a");
+    const next = await end(producer, "commit");
+    await write(next, 0, "b");
+    const repeated = { ...next, outcome: "commit", coordinatorEpoch: 1, transactionNumber: 1, bumpsEpoch: true };
+    expect(await mark(repeated)).toBe("ok");
+    expect(await contents()).toEqual(["a", "COMMIT", "b"]);
+  }),
+);
+
 test.each([
   ["the backstop", ({ sleep }) => sleep(2 * backstopIntervalMs + 100), ["ABORT"]],
   [

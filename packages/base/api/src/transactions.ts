@@ -179,6 +179,11 @@ export interface TransactionMarker extends ProducerIdentity, TransactionStamp {
   /** The partition's leader epoch as the coordinator knows it. A marker for another epoch is rejected. */
   readonly leaderEpoch: number;
   readonly outcome: TransactionOutcome;
+  /**
+   * Whether the marker's epoch is above its transaction's. An open transaction with the marker's own epoch is then
+   * the next one, and must not be ended.
+   */
+  readonly bumpsEpoch?: boolean | undefined;
   /** In a commit marker for the offsets topic: the other topics of the transaction. */
   readonly topicIds?: readonly TopicId[] | undefined;
 }

@@ -27,6 +27,8 @@ export const featureLevels = {
   repairs: 9,
   /** HTTP cursors that carry the start of a time range. */
   timeRangeCursors: 9,
+  /** Partitions that are reserved for a producer's next transaction. */
+  transactionReservations: 9,
 } as const;
 
 /** The lowest and highest feature level at which a node can run, both inclusive. */

@@ -5906,6 +5906,7 @@ export interface TransactionMarkerInput {
   coordinatorEpoch?: number | undefined;
   transactionNumber?: number | undefined;
   topicIds?: readonly Uint8Array[] | undefined;
+  bumpsEpoch?: boolean | undefined;
 }
 export interface TransactionMarker {
   topicId: Uint8Array;
@@ -5916,6 +5917,7 @@ export interface TransactionMarker {
   coordinatorEpoch: number;
   transactionNumber: number;
   topicIds: readonly Uint8Array[];
+  bumpsEpoch: boolean;
 }
 
 export interface WriteMarkersRequestInput {

@@ -2686,6 +2686,7 @@ export const TransactionMarker: Table = () => ({ name: "TransactionMarker", fiel
   { number: 6, name: "coordinatorEpoch", type: "int32" },
   { number: 7, name: "transactionNumber", type: "int64", as: "safeInteger" },
   { number: 8, name: "topicIds", type: "bytes", label: "repeated", as: "uuid" },
+  { number: 9, name: "bumpsEpoch", type: "bool" },
 ] });
 export const WriteMarkersRequest: Table = () => ({ name: "WriteMarkersRequest", fields: [
   { number: 1, name: "markers", type: TransactionMarker, label: "repeated" },

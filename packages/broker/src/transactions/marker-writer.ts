@@ -131,9 +131,13 @@ export class MarkerWriter {
     const isObsolete =
       !isAfter(marker, guard.ended) || (guard.verified !== undefined && isAfter(guard.verified, marker));
     if (isObsolete) return undefined;
-    // A marker's epoch is at most one above its transaction's, so an older one has lost its own marker.
     const producer = partition.log.producer(producerId);
-    const endsOrphan = producer !== undefined && producer.transactionStart >= 0 && producer.epoch < producerEpoch - 1;
+    const openEpoch = producer !== undefined && producer.transactionStart >= 0 ? producer.epoch : undefined;
+    // A reservation lets the next transaction write before this one's completion is stored. A new coordinator then
+    // repeats the marker.
+    if (marker.bumpsEpoch && openEpoch === producerEpoch) return undefined;
+    // A marker's epoch is at most one above its transaction's, so an older one has lost its own marker.
+    const endsOrphan = openEpoch !== undefined && openEpoch < producerEpoch - 1;
     const outcome = marker.outcome === "commit" && !endsOrphan ? "COMMIT" : "ABORT";
     const failure = this.#append(leadership, { outcome, producerId, producerEpoch, coordinatorEpoch });
     if (failure !== undefined) return failure;

@@ -4,6 +4,7 @@ import { partitionForId, TransactionShard, transactionalIdsPerShardMax } from "@
 import {
   ClusterError,
   failureOf,
+  featureLevels,
   transactionalProducerId,
   transactionTopicName,
   validateTransactionalId,
@@ -77,6 +78,7 @@ export function transactionCoordinator(
         writeMarkers: (order, signal) => sender.send(order, coordinatorEpoch, signal),
         onCompleted: (outcome) => completed.add(1, { outcome }),
         commitHold,
+        mayReserve: () => metadata.image.featureLevel >= featureLevels.transactionReservations,
         memory: context.memory.gate("transactions"),
         onEvicted: () => evictions.add(1),
         onTimeout(transactionalId, timeoutMs) {

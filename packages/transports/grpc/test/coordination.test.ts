@@ -191,7 +191,7 @@ const peerRows: readonly Row[] = [
   [
     "transactions",
     "writeMarkers",
-    [[{ id, leaderEpoch: 6, outcome: "commit", topicIds: [topicId], ...identity, ...stamp }]],
+    [[{ id, leaderEpoch: 6, outcome: "commit", bumpsEpoch: true, topicIds: [topicId], ...identity, ...stamp }]],
     [ok()],
   ],
   [

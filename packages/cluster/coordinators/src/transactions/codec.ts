@@ -1,6 +1,6 @@
 // Encodes the records of the transaction topic. See docs/formats/transaction-state.md.
 
-import { ClusterError } from "@varve/model";
+import { ClusterError, type PartitionId } from "@varve/model";
 import { type StoredRecord, schema } from "../shard/index.ts";
 import { activeOf, isCompleting, type Phase, type TransactionEntry, type TransactionRecord } from "./state.ts";
 
@@ -13,6 +13,7 @@ const version = 0;
 const states = ["Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort"] as const;
 
 const identity = keyStruct({ producerId: long, producerEpoch: int32 });
+const topics = array(struct({ topicId, partitions: array(int32) }));
 const keySchema = keyStruct({ transactionalId: keyString });
 const valueSchema = struct({
   producer: identity,
@@ -21,15 +22,14 @@ const valueSchema = struct({
   transactionNumber: long,
   status: int8,
   previous: tagged(0, identity),
-  active: tagged(
-    1,
-    struct({ writer: identity, startTimeMs: long, topics: array(struct({ topicId, partitions: array(int32) })) }),
-  ),
+  active: tagged(1, struct({ writer: identity, startTimeMs: long, topics })),
   markerEpoch: tagged(2, int32),
   ended: tagged(3, struct({ writer: identity, isCommit: int8, response: identity })),
   producerKey: tagged(4, string),
+  reserved: tagged(5, topics),
 });
 type Stored = ReturnType<typeof valueSchema.read>;
+type StoredTopics = ReturnType<typeof topics.read>;
 
 export function encode(record: TransactionRecord): StoredRecord {
   return {
@@ -54,23 +54,31 @@ export function decode({ key, value }: StoredRecord): TransactionRecord {
 }
 
 function toStored(entry: TransactionEntry): Stored {
-  const { phase, ended } = entry;
+  const { phase, ended, reservation } = entry;
   const active = activeOf(entry);
-  const topics = [...Map.groupBy(active?.partitions ?? [], (id) => id.topicId)].map(([topicId, ids]) => ({
-    topicId,
-    partitions: ids.map((id) => id.partition),
-  }));
   return {
     ...entry,
     status: states.indexOf(phase.state),
-    active: active && { ...active, topics },
+    active: active && { ...active, topics: byTopic(active.partitions) },
     markerEpoch: isCompleting(phase) ? phase.markerEpoch : undefined,
     ended: ended && { ...ended, isCommit: Number(ended.outcome === "commit") },
+    reserved: reservation && byTopic(reservation.partitions),
   };
 }
 
+function byTopic(ids: readonly PartitionId[]): StoredTopics {
+  return [...Map.groupBy(ids, (id) => id.topicId)].map(([topicId, ids]) => ({
+    topicId,
+    partitions: ids.map((id) => id.partition),
+  }));
+}
+
+function partitionsOf(stored: StoredTopics): PartitionId[] {
+  return stored.flatMap(({ topicId, partitions }) => partitions.map((partition) => ({ topicId, partition })));
+}
+
 function fromStored(stored: Stored): TransactionEntry {
-  const { producer, previous, producerKey, timeoutMs, updateTimeMs, transactionNumber, ended } = stored;
+  const { producer, previous, producerKey, timeoutMs, updateTimeMs, transactionNumber, ended, reserved } = stored;
   return {
     producer,
     previous,
@@ -80,6 +88,7 @@ function fromStored(stored: Stored): TransactionEntry {
     transactionNumber,
     phase: phaseOf(stored),
     ended: ended && { writer: ended.writer, outcome: ended.isCommit ? "commit" : "abort", response: ended.response },
+    reservation: reserved && { kind: "inherited", partitions: partitionsOf(reserved) },
   };
 }
 
@@ -87,10 +96,8 @@ function phaseOf({ status, active, markerEpoch }: Stored): Phase {
   const state = states[status];
   if (state === "Empty" || state === "CompleteCommit" || state === "CompleteAbort") return { state };
   if (state !== undefined && active !== undefined) {
-    const { writer, startTimeMs, topics } = active;
-    const partitions = topics.flatMap(({ topicId, partitions }) =>
-      partitions.map((partition) => ({ topicId, partition })),
-    );
+    const { writer, startTimeMs } = active;
+    const partitions = partitionsOf(active.topics);
     if (state === "Ongoing") return { state, writer, startTimeMs, partitions };
     if (markerEpoch !== undefined) return { state, writer, startTimeMs, partitions, markerEpoch };
   }

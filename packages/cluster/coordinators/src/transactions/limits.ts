@@ -10,3 +10,7 @@ export const transactionPartitionCountMax = 10_000;
 export const transactionsPerPageMax = 1_000;
 /** How long a request waits for the previous transaction's markers before CONCURRENT_TRANSACTIONS. */
 export const completionWaitMsMax = 1_000;
+/** The most partitions that are reserved for a producer's next transaction. */
+export const reservedPartitionCountMax = 32;
+/** How long a reservation gathers partitions, and how long an idle producer keeps it. */
+export const reservationMs = 5_000;

@@ -1,7 +1,13 @@
 // Read-only views of transactions, in the types of the API.
 
-import type { OpenTransaction, TransactionDescription, TransactionPage, TransactionSummary } from "@varve/api";
-import { ClusterError, type TopicId } from "@varve/model";
+import type {
+  OpenTransaction,
+  ProducerIdentity,
+  TransactionDescription,
+  TransactionPage,
+  TransactionSummary,
+} from "@varve/api";
+import { ClusterError, type PartitionId, type TopicId } from "@varve/model";
 import { TopList } from "@varve/runtime";
 import { transactionsPerPageMax } from "./limits.ts";
 import { activeOf, isSameProducer, type TransactionEntry, type Transactions } from "./state.ts";
@@ -49,12 +55,15 @@ export function describe(
   return { ...summaryOf(transactionalId, entry), ...entry.producer, timeoutMs: entry.timeoutMs, partitions };
 }
 
-/** Whether this coordinator has yet to finish writing a marker for `open`. */
-export function willEnd({ entries, active }: Transactions, open: OpenTransaction): boolean {
-  const transactionalId = active.get(open.producerId);
-  const transaction = transactionalId === undefined ? undefined : activeOf(entries.get(transactionalId));
-  if (transaction === undefined || !isSameProducer(transaction.writer, open)) return false;
-  return transaction.partitions.some(
-    ({ topicId, partition }) => topicId === open.id.topicId && partition === open.id.partition,
-  );
+/** The transactional id of `open`, if this coordinator has yet to finish writing a marker for it. */
+export function ownerOf({ entries, active, inherited }: Transactions, open: OpenTransaction): string | undefined {
+  const transactionalId = active.get(open.producerId) ?? inherited.get(open.producerId);
+  if (transactionalId === undefined) return undefined;
+  const entry = entries.get(transactionalId)!;
+  const isIn = (writer: ProducerIdentity | undefined, partitions: readonly PartitionId[] = []) =>
+    isSameProducer(writer, open) &&
+    partitions.some(({ topicId, partition }) => topicId === open.id.topicId && partition === open.id.partition);
+  const transaction = activeOf(entry);
+  const isInherited = entry.reservation?.kind === "inherited" && isIn(entry.producer, entry.reservation.partitions);
+  return isInherited || isIn(transaction?.writer, transaction?.partitions) ? transactionalId : undefined;
 }

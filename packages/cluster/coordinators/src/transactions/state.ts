@@ -27,6 +27,22 @@ export interface EndedTransaction {
   readonly response: ProducerIdentity;
 }
 
+/**
+ * The partitions that a producer's current epoch may have written to, although its stored transaction lacks them.
+ *
+ * A partition without a marker would keep a transaction open, or lose its part of a commit. So a coordinator
+ * normally stores a partition before it admits a write to it. A commit saves the next transaction that wait by
+ * reserving the partitions that it will probably use.
+ *
+ * - *Own*: this coordinator made it, and knows which partitions were used. Only those get markers.
+ * - *Inherited*: it was loaded from the log. Any of its partitions may have been used, also by a deposed coordinator
+ *   that still runs, so all get markers. The transaction begins only once the producer or a partition leader asks
+ *   about it, since its timeout would otherwise fence an idle producer.
+ */
+export type Reservation =
+  | { readonly kind: "own"; readonly partitions: readonly PartitionId[]; readonly sinceMs: number }
+  | { readonly kind: "inherited"; readonly partitions: readonly PartitionId[] };
+
 export interface TransactionEntry {
   readonly producer: ProducerIdentity;
   /** The same client's producer id and epoch before the last epoch bump, which it may not have learned of (KIP-360). */
@@ -39,6 +55,8 @@ export interface TransactionEntry {
   readonly transactionNumber: number;
   readonly phase: Phase;
   readonly ended: EndedTransaction | undefined;
+  /** The reservation for the epoch of `producer`. A change of that epoch must drop or replace it. */
+  readonly reservation?: Reservation | undefined;
 }
 
 /** A record of the transaction topic. An undefined value is a tombstone. */
@@ -51,6 +69,8 @@ export interface Transactions {
   readonly entries: Map<string, TransactionEntry>;
   /** The transactional ids with an active transaction, by the producer id in its batches. */
   readonly active: Map<number, string>;
+  /** The transactional ids with an inherited {@link Reservation}, by their current producer id. */
+  readonly inherited: Map<number, string>;
   /** The transactional ids without an active transaction, least recently written first. */
   readonly idle: Set<string>;
   /** The estimated heap of all transactional ids together. */
@@ -67,7 +87,8 @@ export function heapBytesOf(transactionalId: string, entry: TransactionEntry | u
   if (entry === undefined) return 0;
   // `entries` and `idle` may each hold their own copy of the id.
   const textBytes = 2 * transactionalId.length + (entry.producerKey?.length ?? 0);
-  return entryHeapBytes + textBytes + partitionCountOf(entry) * partitionHeapBytes;
+  const partitionCount = partitionCountOf(entry) + (entry.reservation?.partitions.length ?? 0);
+  return entryHeapBytes + textBytes + partitionCount * partitionHeapBytes;
 }
 
 export function partitionCountOf(entry: TransactionEntry | undefined): number {
@@ -75,16 +96,25 @@ export function partitionCountOf(entry: TransactionEntry | undefined): number {
 }
 
 export function initial(): Transactions {
-  return { entries: new Map(), active: new Map(), idle: new Set(), heapBytes: 0, partitionCount: 0 };
+  return {
+    entries: new Map(),
+    active: new Map(),
+    inherited: new Map(),
+    idle: new Set(),
+    heapBytes: 0,
+    partitionCount: 0,
+  };
 }
 
 export function replay(state: Transactions, { transactionalId, value }: TransactionRecord): void {
-  const { entries, active, idle } = state;
+  const { entries, active, inherited, idle } = state;
   const replaced = entries.get(transactionalId);
   state.heapBytes += heapBytesOf(transactionalId, value) - heapBytesOf(transactionalId, replaced);
   state.partitionCount += partitionCountOf(value) - partitionCountOf(replaced);
   const before = activeOf(replaced);
   if (before !== undefined) active.delete(before.writer.producerId);
+  if (replaced?.reservation?.kind === "inherited") inherited.delete(replaced.producer.producerId);
+  if (value?.reservation?.kind === "inherited") inherited.set(value.producer.producerId, transactionalId);
   if (value === undefined) entries.delete(transactionalId);
   else entries.set(transactionalId, value);
   const after = activeOf(value);

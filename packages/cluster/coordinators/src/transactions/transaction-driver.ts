@@ -1,17 +1,20 @@
-// Moves active transactions forward without a client: aborts them on timeout, and writes the
-// markers of decided ones.
+// Moves active transactions forward without a client: aborts them on timeout, writes the
+// markers of decided ones, and drops the reservations of idle producers.
 
 import type { ProducerIdentity, TransactionOutcome } from "@varve/api";
 import { failureOf, type PartitionId } from "@varve/model";
 import { type Clock, sleep, type Timer } from "@varve/runtime";
 import type { ReplicatedState } from "../shard/index.ts";
 import { abortByCoordinator, complete } from "./decide/end.ts";
+import { reservationMs } from "./limits.ts";
 import { isCompleting, type TransactionEntry, type TransactionRecord, type Transactions } from "./state.ts";
 
 /** The markers of one transaction. */
 export interface MarkerOrder extends ProducerIdentity {
   readonly outcome: TransactionOutcome;
   readonly transactionNumber: number;
+  /** See `TransactionMarker.bumpsEpoch`. */
+  readonly bumpsEpoch: boolean;
   readonly partitions: readonly PartitionId[];
 }
 
@@ -33,6 +36,8 @@ export class TransactionDriver {
   readonly #options: DriverOptions;
   readonly #store: ReplicatedState<Transactions, TransactionRecord>;
   readonly #timeouts = new Map<string, Timer>();
+  /** For each idle transactional id with a reservation of this coordinator, the timer that drops it. */
+  readonly #lapses = new Map<string, Timer>();
   /** For each transaction whose markers are being written, the requests that wait for it. */
   readonly #completing = new Map<string, Set<() => void>>();
 
@@ -40,14 +45,16 @@ export class TransactionDriver {
     this.#options = options;
     this.#store = store;
     store.signal.addEventListener("abort", () => {
-      for (const timer of this.#timeouts.values()) timer.cancel();
+      for (const timer of [...this.#timeouts.values(), ...this.#lapses.values()]) timer.cancel();
     });
     for (const transactionalId of store.state.active.values()) this.update(transactionalId);
   }
 
-  /** Starts the timeout or the markers that a transactional id now needs. Call after each change of its entry. */
+  /** Starts the timer or the markers that a transactional id now needs. Call after each change of its entry. */
   update(transactionalId: string): void {
     const entry = this.#store.state.entries.get(transactionalId);
+    this.#lapses.get(transactionalId)?.cancel();
+    this.#lapses.delete(transactionalId);
     if (entry?.phase.state === "Ongoing") {
       if (this.#timeouts.has(transactionalId)) return;
       // The wall clock only carries a deadline over to the next coordinator, and cannot extend it.
@@ -64,10 +71,12 @@ export class TransactionDriver {
         producerEpoch: markerEpoch,
         outcome,
         transactionNumber,
+        bumpsEpoch: markerEpoch > writer.producerEpoch,
         partitions,
       } as const;
       this.#complete(transactionalId, order).catch(failureOf);
-    }
+    } else if (entry?.phase.state === "CompleteCommit" && entry.reservation?.kind === "own")
+      this.#lapseLater(entry, transactionalId);
   }
 
   /** Waits until a transaction's markers are written, for at most `waitMs`. Undefined unless they are being written. */
@@ -96,6 +105,18 @@ export class TransactionDriver {
     if (!this.#store.signal.aborted) this.#timeouts.set(transactionalId, clock.setTimer(delayMs, abort));
   }
 
+  /** Drops an unused reservation. Its partitions would otherwise get markers after any later failover. */
+  #lapseLater(entry: TransactionEntry, transactionalId: string): void {
+    const lapse = () => {
+      // The id may have expired, or been evicted.
+      if (this.#store.state.entries.get(transactionalId) === entry)
+        this.#tryChange(transactionalId, () => ({ ...entry, reservation: undefined }));
+      this.update(transactionalId);
+    };
+    if (!this.#store.signal.aborted)
+      this.#lapses.set(transactionalId, this.#options.clock.setTimer(reservationMs, lapse));
+  }
+
   async #complete(transactionalId: string, order: MarkerOrder): Promise<void> {
     const { clock, writeMarkers, onCompleted } = this.#options;
     const { signal } = this.#store;
@@ -106,6 +127,7 @@ export class TransactionDriver {
       await this.#store.committed();
       await writeMarkers(order, signal);
       while (!this.#tryChange(transactionalId, complete)) await sleep(clock, retryBackoffMs, signal);
+      this.update(transactionalId);
       onCompleted(order.outcome);
     } finally {
       this.#completing.delete(transactionalId);

@@ -21,8 +21,9 @@ import { addPartitions, verify } from "./decide/add-partitions.ts";
 import { type DecisionContext, mayNeedProducerId, requireNotCompleting, type Transition } from "./decide/context.ts";
 import { abortByCoordinator, end } from "./decide/end.ts";
 import { init } from "./decide/init.ts";
-import { completionWaitMsMax, transactionalIdsPerShardMax } from "./limits.ts";
-import { describe, existing, pageOf, summaryOf, willEnd } from "./queries.ts";
+import { isReserved, withInherited } from "./decide/reservation.ts";
+import { completionWaitMsMax, reservationMs, transactionalIdsPerShardMax } from "./limits.ts";
+import { describe, existing, ownerOf, pageOf, summaryOf } from "./queries.ts";
 import {
   activeOf,
   heapBytesOf,
@@ -56,9 +57,19 @@ export interface TransactionShardOptions extends CoordinatorPorts, DriverOptions
    * waits for the promise, and then calls this again.
    */
   commitHold?(): Promise<void> | undefined;
+  /** Whether the cluster's feature level allows reservations. */
+  mayReserve(): boolean;
 }
 
 type Decide<Response> = (entry: TransactionEntry | undefined, context: DecisionContext) => Transition<Response>;
+
+interface ExecuteOptions {
+  readonly spareProducerId?: number | undefined;
+  /** A decision that changes nothing needs no write. */
+  readonly mayBeStale?: boolean;
+  /** A successful decision need not wait for its write, since a reservation covers it. */
+  readonly isStored?: boolean;
+}
 
 const expiryIntervalMsMax = 600_000;
 /**
@@ -154,6 +165,8 @@ export class TransactionShard {
         throwIfFailed(this.#options.memory?.rejectionOfNew(`transactional id ${JSON.stringify(transactionalId)}`));
       return transition;
     };
+    if (entries.get(transactionalId)?.reservation?.kind === "inherited")
+      await this.#driver.completion(transactionalId, completionWaitMsMax);
     const spareProducerId = mayNeedProducerId(entries.get(transactionalId))
       ? await this.#options.allocateProducerId()
       : undefined;
@@ -179,10 +192,13 @@ export class TransactionShard {
     const { transactionalId, protocol } = request;
     // A protocol 1 write that finds its transaction decided is late, and must not wait for the next one.
     if (protocol === 2) await this.#driver.completion(transactionalId, completionWaitMsMax);
+    this.signal.throwIfAborted();
+    const isStored =
+      mayBeStale && protocol === 2 && isReserved(this.#store.state.entries.get(transactionalId), request.partitions);
     const transactionNumber = await this.#execute(
       transactionalId,
       (entry, context) => verify(entry, request, context),
-      { mayBeStale },
+      { mayBeStale, isStored },
     );
     return { coordinatorEpoch: this.#options.coordinatorEpoch, transactionNumber };
   }
@@ -195,7 +211,9 @@ export class TransactionShard {
     const spareProducerId = needsId ? await this.#options.allocateProducerId() : undefined;
     const attempt = (): Promise<ProducerIdentity> =>
       (request.outcome === "commit" ? this.#options.commitHold?.()?.then(attempt) : undefined) ??
-      this.#execute(transactionalId, (found, context) => end(found, request, context), { spareProducerId });
+      this.#execute(transactionalId, (found, context) => end(found, request, context, this.#options.mayReserve()), {
+        spareProducerId,
+      });
     try {
       return await attempt();
     } catch (error) {
@@ -214,8 +232,8 @@ export class TransactionShard {
 
   /** Aborts the transaction that is open in a partition, unless its outcome is decided. */
   async abortOpen(open: OpenTransaction): Promise<void> {
-    const { state } = this.#store;
-    if (willEnd(state, open)) await this.abort(state.active.get(open.producerId)!);
+    const transactionalId = ownerOf(this.#store.state, open);
+    if (transactionalId !== undefined) await this.abort(transactionalId);
   }
 
   list(after: string): Promise<TransactionPage> {
@@ -236,8 +254,17 @@ export class TransactionShard {
    * Whether this coordinator will still write a marker for an open transaction. Serves
    * `TransactionPeerApi.checkTransactions`.
    */
-  willEnd(open: OpenTransaction): Promise<boolean> {
-    return this.#store.read((state) => willEnd(state, open));
+  async willEnd(open: OpenTransaction): Promise<boolean> {
+    const { state } = this.#store;
+    const transactionalId = ownerOf(state, open);
+    if (transactionalId !== undefined && !state.active.has(open.producerId)) {
+      // The transaction began under an inherited reservation, before that could lapse. It needs its timeout.
+      const entry = state.entries.get(transactionalId)!;
+      const startTimeMs = Math.min(this.#options.clock.wallMs(), entry.updateTimeMs + reservationMs);
+      this.#accept(transactionalId, withInherited(entry, startTimeMs));
+    }
+    await this.#store.committed();
+    return transactionalId !== undefined;
   }
 
   close(reason: string): void {
@@ -251,7 +278,7 @@ export class TransactionShard {
   async #execute<Response>(
     transactionalId: string,
     decide: Decide<Response>,
-    { spareProducerId, mayBeStale }: { spareProducerId?: number | undefined; mayBeStale?: boolean } = {},
+    { spareProducerId, mayBeStale, isStored }: ExecuteOptions = {},
   ): Promise<Response> {
     const before = this.#store.state.entries.get(transactionalId);
     let transition: Transition<Response>;
@@ -261,12 +288,13 @@ export class TransactionShard {
       if (added > 0 && this.#store.state.partitionCount + added > assuredPartitionCount)
         throwIfFailed(this.#options.memory?.rejectionOfGrowth("more partitions in open transactions"));
     } catch (error) {
-      if (failureOf(error).code !== "CONCURRENT_TRANSACTIONS") await this.#write(transactionalId, before);
+      if (failureOf(error).code === "CONCURRENT_TRANSACTIONS") throw error;
+      this.#accept(transactionalId, before);
+      await this.#store.committed();
       throw error;
     }
-    await (mayBeStale && transition.entry === before
-      ? this.#store.committed()
-      : this.#write(transactionalId, transition.entry));
+    if (!mayBeStale || transition.entry !== before) this.#accept(transactionalId, transition.entry);
+    if (!isStored) await this.#store.committed();
     return transition.response;
   }
 
@@ -284,7 +312,7 @@ export class TransactionShard {
     this.#options.onEvicted(transactionalId);
   }
 
-  #write(transactionalId: string, value: TransactionEntry | undefined): Promise<void> {
+  #accept(transactionalId: string, value: TransactionEntry | undefined): void {
     const phase = this.#store.state.entries.get(transactionalId)?.phase;
     invariant(
       phase === undefined || !isCompleting(phase) || value?.phase.state === phase.state,
@@ -292,7 +320,6 @@ export class TransactionShard {
     );
     this.#store.accept([{ transactionalId, value }]);
     this.#driver.update(transactionalId);
-    return this.#store.committed();
   }
 
   async #expirePeriodically(): Promise<void> {

@@ -16,7 +16,9 @@ test(
     expect(await codeOf(rig.end(producer, "abort"))).toBe("INVALID_TXN_STATE");
     expect(await codeOf(rig.verify(producer, 2, 0))).toBe("INVALID_PRODUCER_EPOCH");
     expect(await rig.state()).toBe("Ongoing");
-    expect(rig.markers).toEqual([{ ...next, outcome: "commit", transactionNumber: 1, partitions: partitionsOf(0, 1) }]);
+    expect(rig.markers).toEqual([
+      { ...next, outcome: "commit", transactionNumber: 1, bumpsEpoch: true, partitions: partitionsOf(0, 1) },
+    ]);
   }),
 );
 

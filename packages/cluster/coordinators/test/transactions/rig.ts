@@ -27,6 +27,7 @@ class Rig {
   stall = undefined;
   /** While set, appends neither commit nor fail, as on a deposed leader. */
   isIsolated = false;
+  mayReserve = true;
   wallJumpMs = 0;
   nextProducerId = 100;
   coordinatorEpoch = 0;
@@ -66,6 +67,7 @@ class Rig {
         this.markers.push(order);
         await this.stall?.promise;
       },
+      mayReserve: () => this.mayReserve,
       onCompleted() {},
       onTimeout() {},
       onEvicted: (transactionalId) => this.evicted.push(transactionalId),

@@ -5773,6 +5773,7 @@ export type TransactionMarker = {
   readonly coordinatorEpoch: number;
   readonly transactionNumber: number;
   readonly topicIds: readonly TopicId[];
+  readonly bumpsEpoch: boolean;
 };
 export type TransactionMarkerInput = {
   readonly id: PartitionId;
@@ -5782,6 +5783,7 @@ export type TransactionMarkerInput = {
   readonly coordinatorEpoch?: number | undefined;
   readonly transactionNumber?: number | undefined;
   readonly topicIds?: readonly TopicId[] | undefined;
+  readonly bumpsEpoch?: boolean | undefined;
 };
 
 export type WriteMarkersRequest = {

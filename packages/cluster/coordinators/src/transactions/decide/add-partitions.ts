@@ -1,10 +1,12 @@
 // Adds partitions to a transaction, and verifies that it has them (KIP-890).
 
 import type { TransactionalProducer, VerifyRequest } from "@varve/api";
-import { ClusterError, type PartitionId, partitionKey } from "@varve/model";
+import { ClusterError, type PartitionId } from "@varve/model";
 import { transactionPartitionCountMax } from "../limits.ts";
-import { type ActiveTransaction, activeOf, isSameProducer, type TransactionEntry } from "../state.ts";
+import { activeOf, isSameProducer, type TransactionEntry } from "../state.ts";
 import { type DecisionContext, requireCurrent, requireNotCompleting, type Transition } from "./context.ts";
+import { missingFrom, withPartitions } from "./partition-lists.ts";
+import { withInherited } from "./reservation.ts";
 
 /** Adds partitions to a transaction, which the first of them begins. Responds with the transaction's number. */
 export function addPartitions(
@@ -13,28 +15,21 @@ export function addPartitions(
   partitions: readonly PartitionId[],
   { nowMs }: DecisionContext,
 ): Transition<number> {
-  const entry = requireCurrent(found, sender);
+  const entry = withInherited(requireCurrent(found, sender), nowMs);
   requireNotCompleting(entry);
-  const open = activeOf(entry);
-  const added = missingFrom(open, partitions);
+  const known = activeOf(entry)?.partitions ?? [];
+  const added = missingFrom(known, partitions);
   if (added.length === 0) return { entry, response: entry.transactionNumber };
-  const all = [...(open?.partitions ?? []), ...added];
-  if (all.length > transactionPartitionCountMax) {
+  if (known.length + added.length > transactionPartitionCountMax) {
     throw new ClusterError(
       "POLICY_VIOLATION",
       `a transaction can write to at most ${transactionPartitionCountMax} partitions`,
     );
   }
-  const transactionNumber = entry.transactionNumber + (open === undefined ? 1 : 0);
-  const phase = {
-    state: "Ongoing",
-    writer: entry.producer,
-    startTimeMs: open?.startTimeMs ?? nowMs,
-    partitions: all,
-  } as const;
+  const grown = withPartitions(entry, added, nowMs);
   // With protocol 1 the identity stays, so the next EndTxn must not be taken for a retry.
   const ended = isSameProducer(entry.ended?.writer, sender) ? undefined : entry.ended;
-  return { entry: { ...entry, phase, transactionNumber, ended, updateTimeMs: nowMs }, response: transactionNumber };
+  return { entry: { ...grown, ended, updateTimeMs: nowMs }, response: grown.transactionNumber };
 }
 
 /** Checks that partitions are in the open transaction, and responds with the transaction's number. */
@@ -46,17 +41,11 @@ export function verify(
   if (request.protocol === 2 && request.partitions.length > 0)
     return addPartitions(found, request, request.partitions, context);
   const entry = requireCurrent(found, request);
-  if (entry.phase.state !== "Ongoing" || missingFrom(entry.phase, request.partitions).length > 0) {
+  if (entry.phase.state !== "Ongoing" || missingFrom(entry.phase.partitions, request.partitions).length > 0) {
     throw new ClusterError(
       "INVALID_TXN_STATE",
       `no open transaction of ${JSON.stringify(request.transactionalId)} has this partition`,
     );
   }
   return { entry, response: entry.transactionNumber };
-}
-
-function missingFrom(transaction: ActiveTransaction | undefined, partitions: readonly PartitionId[]): PartitionId[] {
-  const missing = new Map(partitions.map((id) => [partitionKey(id), id]));
-  for (const id of transaction?.partitions ?? []) missing.delete(partitionKey(id));
-  return [...missing.values()];
 }

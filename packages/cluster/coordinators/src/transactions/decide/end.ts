@@ -12,16 +12,21 @@ import {
   type Transition,
   usable,
 } from "./context.ts";
+import { nextReservation, withInherited } from "./reservation.ts";
 
-/** Commits or aborts a transaction at its producer's request. Responds with the identity for the next transaction. */
+/**
+ * Commits or aborts a transaction at its producer's request. Responds with the identity for the next transaction.
+ * @param mayReserve whether the cluster's feature level allows a reservation for that transaction.
+ */
 export function end(
   found: TransactionEntry | undefined,
   request: EndTransactionRequest,
   context: DecisionContext,
+  mayReserve: boolean,
 ): Transition<ProducerIdentity> {
   const repeated = found && endAgain(found, request, context);
   if (repeated !== undefined) return repeated;
-  const entry = requireCurrent(found, request);
+  const entry = withInherited(requireCurrent(found, request), context.nowMs);
   requireNotCompleting(entry);
   const { outcome, protocol } = request;
   const { producer: writer } = entry;
@@ -43,6 +48,7 @@ export function end(
       : { state: "CompleteAbort" };
   const response = usable(next, context);
   const previous = protocol === 2 ? writer : entry.previous;
+  const reserves = mayReserve && protocol === 2 && outcome === "commit";
   return {
     entry: {
       ...entry,
@@ -50,6 +56,7 @@ export function end(
       previous,
       phase,
       ended: { writer, outcome, response },
+      reservation: reserves ? nextReservation(entry, context.nowMs) : undefined,
       updateTimeMs: context.nowMs,
     },
     response,
@@ -83,11 +90,12 @@ function endAgain(
 }
 
 /** Aborts the open transaction, if there is one. The bumped epoch in the markers fences its writes. */
-export function abortByCoordinator(entry: TransactionEntry, nowMs: number): TransactionEntry {
+export function abortByCoordinator(found: TransactionEntry, nowMs: number): TransactionEntry {
+  const entry = withInherited(found, nowMs);
   if (entry.phase.state !== "Ongoing") return entry;
   const producer = bumped(entry.producer);
   const phase = { ...entry.phase, state: "PrepareAbort", markerEpoch: producer.producerEpoch } as const;
-  return { ...entry, producer, previous: entry.producer, phase, updateTimeMs: nowMs };
+  return { ...entry, producer, previous: entry.producer, phase, reservation: undefined, updateTimeMs: nowMs };
 }
 
 /** Marks a transaction as complete. Call once all its markers are committed. */

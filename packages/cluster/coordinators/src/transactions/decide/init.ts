@@ -2,7 +2,15 @@
 
 import type { InitTransactionsRequest, ProducerIdentity } from "@varve/api";
 import { isSameProducer, type TransactionEntry } from "../state.ts";
-import { bumped, type DecisionContext, fenced, newProducer, type Transition, usable } from "./context.ts";
+import {
+  bumped,
+  type DecisionContext,
+  fenced,
+  newProducer,
+  requireNotCompleting,
+  type Transition,
+  usable,
+} from "./context.ts";
 import { abortByCoordinator } from "./end.ts";
 
 /**
@@ -33,8 +41,13 @@ export function init(
   const missedBump = current !== undefined && isSameProducer(entry.previous, current) && !isOngoing;
   if (current !== undefined && !missedBump && !isSameProducer(entry.producer, current)) throw fenced(transactionalId);
 
-  const producer = usable(missedBump ? entry.producer : bumped(entry.producer), context);
-  const { phase } = abortByCoordinator(entry, context.nowMs);
+  // The inherited partitions need markers of their own, which must wait for the previous ones.
+  if (entry.reservation?.kind === "inherited") requireNotCompleting(entry);
+
+  const { phase, transactionNumber } = abortByCoordinator(entry, context.nowMs);
+  // An abort's markers fence the current epoch, so the client cannot be given that one.
+  const keepsEpoch = missedBump && entry.reservation?.kind !== "inherited";
+  const producer = usable(keepsEpoch ? entry.producer : bumped(entry.producer), context);
   return {
     entry: {
       ...entry,
@@ -43,6 +56,8 @@ export function init(
       previous: current,
       producerKey: producerKey ?? (current && entry.producerKey),
       phase: "writer" in phase ? phase : { state: "Empty" },
+      transactionNumber,
+      reservation: undefined,
     },
     response: producer,
   };
