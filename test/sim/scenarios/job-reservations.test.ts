@@ -37,6 +37,37 @@ test.each(["leader", "coordinator"] as const)("a job keeps its lock and its key 
   }),
 );
 
+test.each(["returns", "throws"])(
+  "a named job that %s runs by its options if its leader loses power as it starts",
+  (ending) =>
+    inJobWorld({ brokers: 3, queue: false }, async ({ cluster, varve, run }) => {
+      const queue = varve.queue("named");
+      await run(queue.ready());
+      const { leader } = (await run(varve.admin.describeTopic("named"))).partitions[0]!;
+      const deliveries: number[] = [];
+      const done = Promise.withResolvers<void>();
+      const held = async (job) => {
+        if (deliveries.push(job.deliveryCount) === 1) cluster.kill(leader!, "power");
+        await done.promise;
+        if (ending === "throws") throw new Error("failed");
+        return 42;
+      };
+      const workers = [1, 2].map(() => queue.work({ first() {}, held }, { concurrency: 4, onError() {} }));
+      await run(queue.add("first", null));
+      await cluster.pass(100);
+      const handle = await run(queue.add("held", null, { retry: { attempts: 2 } }));
+      await cluster.pass(90_000);
+      expect(deliveries).toEqual([1]);
+      done.resolve();
+      const outcome = await run(handle.result().catch(() => "failed"));
+      expect({ outcome, deliveries }).toEqual(
+        ending === "throws" ? { outcome: "failed", deliveries: [1, 2] } : { outcome: 42, deliveries: [1] },
+      );
+      for (const worker of workers) worker.close();
+      await run(Promise.all(workers));
+    }),
+);
+
 test("jobs that arrive while the coordinator fails over wait for no lock", () =>
   inJobWorld({ brokers: 3 }, async (world) => {
     const { cluster, varve, run, work, ran } = world;

@@ -29,6 +29,8 @@ export const featureLevels = {
   timeRangeCursors: 9,
   /** Partitions that are reserved for a producer's next transaction. */
   transactionReservations: 9,
+  /** A queue's reservation covers jobs that keep their result or have retry options. */
+  reservedNamedJobs: 9,
 } as const;
 
 /** The lowest and highest feature level at which a node can run, both inclusive. */

@@ -60,14 +60,18 @@ test("a load locks only the first reserved job of each key", () => {
   expect(jobs.peek(0, 3).map(({ state }) => state)).toEqual(["locked", "ready", "locked"]);
 });
 
-test.each([{ isTimed: true }, { isDelayed: true }, { expiresMs: 1 }, { priority: 1 }, { isTracked: true }])(
-  "a job that is not plain is never reserved: %j",
-  (traits) => {
-    const { reservation, tryRecordDelivery } = reservedQueue();
-    reservation.exclude([{ ...plainJob(0), ...traits }, plainJob(1)]);
-    expect([0, 1].filter((offset) => tryRecordDelivery(offset))).toEqual([1]);
-  },
-);
+test.each([
+  { isTimed: true },
+  { isDelayed: true },
+  { expiresMs: 1 },
+  { priority: 1 },
+  { isTracked: true },
+  ...[{ deduplication: {} }, { flow: {} }, { origin: 0 }].map((rules) => ({ isTracked: true, anonymous: {}, rules })),
+])("a job that is not plain is never reserved: %j", (traits) => {
+  const { reservation, tryRecordDelivery } = reservedQueue();
+  reservation.exclude([{ ...plainJob(0), ...traits }, plainJob(1)], 9);
+  expect([0, 1].filter((offset) => tryRecordDelivery(offset))).toEqual([1]);
+});
 
 test("a load inherits only the offsets that can have been delivered", () => {
   const { jobs, place, tryRecordDelivery } = reservedQueue();

@@ -64,6 +64,16 @@ test.each([
   withReservation(async (rig) => expect(await waitsForWrite(rig, record, request)).toBe(true), settings),
 );
 
+test.each([{ "varve.job.result": 1 }, { "varve.job.attempts": 3 }])(
+  "a job with %j is reserved from feature level 9",
+  (headers) =>
+    withReservation(async (rig) => {
+      expect(await waitsForWrite(rig, { headers })).toBe(true);
+      await rig.commit({ kind: "feature-level", level: 9 });
+      expect(await waitsForWrite(rig, { headers })).toBe(false);
+    }),
+);
+
 test("the lock is stored first once the lease has ended", () =>
   withReservation(async (rig) => {
     await rig.sleep(2_001);

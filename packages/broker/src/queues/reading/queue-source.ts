@@ -275,7 +275,7 @@ export class QueueSource {
     if (cancelled === undefined || this.#jobs.head.readOffset !== from) return;
     const isSoon = isAhead ? isUrgent : isDue;
     const soon = jobs.every(isSoon) ? runs : runs.filter((_, at) => isSoon(jobs[at]!));
-    this.#reservation.exclude(jobs);
+    this.#reservation.exclude(jobs, this.#context.broker.metadata.image.featureLevel);
     this.#jobs.append(jobs, nextOffset, leaderEpoch);
     // The filter may have changed during the claims, and a repair cannot tell what a former filter has excluded.
     if (filter.matches !== undefined && filter !== this.#filter) this.#jobs.skipped.forgetBelow(nextOffset);

@@ -2,7 +2,7 @@
 // docs/internals/queue-message.md lists the checks of each rule.
 
 import { isReservable, type JobQueue, type NewJob, reservationLeaseMs, unknownOwner } from "@varve/coordinators";
-import { invariant, type QueueSettings } from "@varve/model";
+import { featureLevels, invariant, type QueueSettings } from "@varve/model";
 import type { Leadership } from "@varve/partition";
 import type { QueuePlace } from "../queue-context.ts";
 import type { LockedRange } from "../records/record-run.ts";
@@ -198,8 +198,11 @@ export class Reservation {
    * Checks newly read jobs for any that must have a stored lock before delivery, such as a delayed job
    * (see `isReservable`). If there is one, all jobs at lower offsets need stored locks too.
    */
-  exclude(jobs: readonly NewJob[]): void {
-    this.#usableFrom = Math.max(this.#usableFrom, (jobs.findLast((job) => !isReservable(job))?.offset ?? -1) + 1);
+  exclude(jobs: readonly NewJob[], featureLevel: number): void {
+    // A next leader of 0.5.0 would lock no job that keeps its result or has retry options.
+    const isOlder = featureLevel < featureLevels.reservedNamedJobs;
+    const last = jobs.findLast((job) => !isReservable(job) || (isOlder && (job.isTracked || job.rules !== undefined)));
+    this.#usableFrom = Math.max(this.#usableFrom, (last?.offset ?? -1) + 1);
   }
 
   /**

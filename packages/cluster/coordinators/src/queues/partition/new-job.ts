@@ -97,11 +97,12 @@ export function toJob(source: JobSource, delayMsMax: number, nowMs: number): New
 /**
  * Whether a job is simple enough to be delivered before its lock is stored. After a crash, the next
  * leader must tell from the record alone that the job may be running. So the job must have no delivery
- * time, expiry, priority, id or other option.
+ * time, expiry, priority, id, deduplication id or flow. It may keep its result and have retry options.
  */
 export function isReservable(job: NewJob): boolean {
-  const { isDelayed, isTimed, expiresMs, isTracked, priority, cause, ending, rules } = job;
-  return !isDelayed && !isTimed && !expiresMs && !isTracked && !priority && (cause ?? ending ?? rules) === undefined;
+  const { isDelayed, isTimed, expiresMs, isTracked, anonymous, priority, cause, ending, rules } = job;
+  if (isDelayed || isTimed || expiresMs || priority || (isTracked && anonymous === undefined)) return false;
+  return (cause ?? ending ?? rules?.deduplication ?? rules?.flow ?? rules?.origin) === undefined;
 }
 
 export function traitsOf(headers: readonly RecordHeader[]): JobTraits {
