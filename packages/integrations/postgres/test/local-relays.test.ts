@@ -52,3 +52,26 @@ test("a row of the same process makes it poll at once, and often until the row h
   await vi.advanceTimersByTimeAsync(20);
   expect(times.length).toBeGreaterThanOrEqual(10);
 });
+
+test.each([
+  { when: "during a quick poll", pollMs: 1, waitsMs: 0 },
+  { when: "during a slow poll", pollMs: 200, waitsMs: 200 },
+])("after a transaction that ends $when, the next poll waits $waitsMs ms", async ({ pollMs, waitsMs }) => {
+  const local = new LocalRelays();
+  await vi.advanceTimersByTimeAsync(60_000);
+  local.noteEnded();
+  await vi.advanceTimersByTimeAsync(pollMs);
+  const startMs = performance.now();
+  const waited = local.waitForPoll(0, pollMs, signal).then(() => performance.now() - startMs);
+  await vi.advanceTimersByTimeAsync(2_000);
+  expect(await waited).toBe(waitsMs);
+});
+
+test("the end of a transaction ends even the shortest wait, once", async () => {
+  const local = new LocalRelays();
+  const times = pollIdly(local);
+  await vi.advanceTimersByTimeAsync(1);
+  local.noteEnded();
+  await vi.advanceTimersByTimeAsync(0);
+  expect(times).toHaveLength(1);
+});

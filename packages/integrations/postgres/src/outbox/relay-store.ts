@@ -96,12 +96,12 @@ export class RelayStore {
   /**
    * Reads the outbox's oldest pending rows of the chosen topics, except those whose key has a rejected row. Rows
    * commit out of the order of their positions, so there is no cursor.
-   * @param inFlight rows to leave out, which are being sent or moved.
+   * @param inFlight the ids of rows to leave out, which are being sent or moved.
    */
   async oldestRows(
     countMax: number,
     topics: { readonly only: string } | { readonly except: readonly string[] },
-    inFlight: readonly PendingRow[],
+    inFlight: readonly string[],
   ): Promise<Page> {
     const { pending, failed, state } = this.tables;
     const [test, names] = "only" in topics ? ["= ANY", [topics.only]] : ["<> ALL", topics.except];
@@ -115,7 +115,7 @@ export class RelayStore {
           SELECT *, coalesce(octet_length(key), 0) + coalesce(octet_length(value), 0) + octet_length(attributes) AS bytes
           FROM ${pending}
           WHERE topic ${test} (ARRAY[${names.map(literal).join()}]::text[])
-            AND id NOT IN (SELECT unnest('${arrayOf(inFlight.map(({ id }) => id))}'::text::uuid[]))
+            AND id NOT IN (SELECT unnest((SELECT '${arrayOf(inFlight)}'::uuid[])))
             AND (key IS NULL OR (topic, key) NOT IN (SELECT topic, key FROM ${failed} WHERE key IS NOT NULL))
           ORDER BY position LIMIT ${countMax}
         ) oldest WINDOW running AS (ORDER BY position ROWS UNBOUNDED PRECEDING)
@@ -130,18 +130,21 @@ export class RelayStore {
   }
 
   /**
-   * Moves a committed batch's rows from the pending table to the sent table. It does not wait for the database's
+   * Moves committed batches' rows from the pending table to the sent table. It does not wait for the database's
    * disk. If a crash undoes the move, the state row's revision shows that, and the next active relay repeats the
-   * move from the batch's marker record, which lists its rows.
+   * move from each batch's marker record, which lists its rows.
    * @param countsOrphans whether a row that is not pending means that the database has lost it.
    */
-  async settle({ batch, rows, offset, leaderEpoch }: Marker & Stored, countsOrphans: boolean): Promise<void> {
-    const orphans = countsOrphans ? `, orphans = orphans + ${rows.length} - (SELECT count(*) FROM moved)` : "";
+  async settle(markers: readonly (Marker & Stored)[], countsOrphans: boolean): Promise<void> {
+    const { batch, offset, leaderEpoch } = markers.at(-1)!;
+    const orphans = countsOrphans
+      ? `, orphans = orphans + (SELECT count(*) FROM receipts) - (SELECT count(*) FROM moved)`
+      : "";
     await this.change(
       `${this.#movingToSent("p.position = r.position AND p.id = r.id")},
         unsynced AS (SELECT set_config('synchronous_commit', 'off', true))`,
-      `batch = (SELECT $2 FROM unsynced), marker_offset = $8, marker_epoch = $9${orphans},`,
-      [batch, ...columnsOf(rows), offset, leaderEpoch ?? null],
+      `batch = (SELECT $8::bigint FROM unsynced), marker_offset = $9, marker_epoch = $10${orphans},`,
+      [...columnsOf(markers), batch, offset, leaderEpoch ?? null],
     );
     this.#batch = batch;
   }
@@ -151,7 +154,7 @@ export class RelayStore {
    * positions in `rows` are ignored.
    */
   settleFound(rows: readonly RowReceipt[]): Promise<void> {
-    return this.change(this.#movingToSent("p.id = r.id"), "", [this.#batch, ...columnsOf(rows)]);
+    return this.change(this.#movingToSent("p.id = r.id"), "", columnsOf([{ batch: this.#batch, rows }]));
   }
 
   setAside(position: string, error: string): Promise<void> {
@@ -194,23 +197,23 @@ export class RelayStore {
   }
 
   /**
-   * Builds the SQL that moves rows from the pending table to the sent table. It takes the batch number as $2, and
-   * the columns of the receipts as $3 to $7.
+   * Builds the SQL that moves rows from the pending table to the sent table. It takes the result of `columnsOf`
+   * as $2 to $7.
    */
   #movingToSent(match: string): string {
     const { pending, sent } = this.tables;
     // The subqueries hide the arrays' length from the planner, which would otherwise scan the whole backlog.
-    const arrays = ["bigint", "uuid", "integer", "bigint", "integer"].map(
-      (type, at) => `(SELECT $${at + 3}::text::${type}[])`,
+    const arrays = ["bigint", "bigint", "uuid", "integer", "bigint", "integer"].map(
+      (type, at) => `(SELECT $${at + 2}::text::${type}[])`,
     );
     return `receipts AS (
-        SELECT * FROM unnest(${arrays.join()}) AS given(position, id, partition, log_offset, leader_epoch)),
+        SELECT * FROM unnest(${arrays.join()}) AS given(batch, position, id, partition, log_offset, leader_epoch)),
       moved AS (
         DELETE FROM ${pending} p USING receipts r WHERE ${match} AND EXISTS (SELECT FROM current)
-        RETURNING p.*, r.partition, r.log_offset, r.leader_epoch),
+        RETURNING p.*, r.batch, r.partition, r.log_offset, r.leader_epoch),
       kept AS (
         INSERT INTO ${sent} (batch, ${rowColumns}, partition, log_offset, leader_epoch)
-        SELECT $2::bigint, ${rowColumns}, partition, log_offset, leader_epoch FROM moved)`;
+        SELECT batch, ${rowColumns}, partition, log_offset, leader_epoch FROM moved)`;
   }
 }
 
@@ -219,6 +222,11 @@ function arrayOf(items: readonly (string | number)[]): string {
   return `{${items.join()}}`;
 }
 
-function columnsOf(rows: readonly RowReceipt[]): string[] {
-  return ([0, 1, 2, 3, 4] as const).map((column) => arrayOf(rows.map((row) => row[column] ?? "NULL")));
+/** Builds an array of each row's batch number, and one for each field of its receipt. */
+function columnsOf(markers: readonly Marker[]): string[] {
+  const rows = markers.flatMap(({ rows }) => rows);
+  return [
+    arrayOf(markers.flatMap(({ batch, rows }) => rows.map(() => batch))),
+    ...([0, 1, 2, 3, 4] as const).map((column) => arrayOf(rows.map((row) => row[column] ?? "NULL"))),
+  ];
 }

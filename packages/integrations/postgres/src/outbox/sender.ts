@@ -1,14 +1,14 @@
 // The active relay's loop: reads the oldest rows, commits their records with a marker, and moves them to sent.
-// While one batch commits, the previous one is moved and the next one is read.
+// While one batch commits, earlier ones are moved and the next one is read.
 // A row that the cluster rejects is set aside, and a topic that fails is skipped for a while.
 
 import { ClusterError, DeliveryError, type ErrorCode, type TypedTransaction } from "@varve/client";
 import { errorText } from "@varve/runtime";
 import { clockOffsetMs } from "./job-times.ts";
 import type { LocalRelays } from "./local-relays.ts";
-import type { Marker, Stored } from "./markers.ts";
 import type { Page, PendingRow, RelayStore } from "./relay-store.ts";
 import { type Outgoing, outgoingOf, sendPart } from "./row-records.ts";
+import { Settler } from "./settler.ts";
 import type { Term } from "./takeover.ts";
 
 export const batchRowsMax = 2_500;
@@ -57,11 +57,9 @@ export class Sender {
   readonly #queues = new Set<string>();
   /** The partition count of each topic that has not failed since it was looked up. */
   readonly #partitionCounts = new Map<string, number>();
-  readonly #settleFailed = Promise.withResolvers<never>();
+  readonly #settler: Settler;
   /** The number of the last committed batch. */
   #batch: number;
-  /** The committed batch whose rows are being moved to the sent table, and so may still be in the pending table. */
-  #settling: { rows: readonly PendingRow[]; readonly done: Promise<void> } = { rows: [], done: Promise.resolve() };
   /**
    * The early read of the rows that follow the batch being sent. They may be sent only once that batch has
    * committed.
@@ -72,6 +70,7 @@ export class Sender {
     this.#local = local;
     this.#term = term;
     this.#store = store;
+    this.#settler = new Settler(store);
     this.#batch = store.batch;
   }
 
@@ -86,7 +85,7 @@ export class Sender {
    * It always rejects.
    */
   run(): Promise<never> {
-    return Promise.race([this.#loop(), this.#settleFailed.promise]);
+    return Promise.race([this.#loop(), this.#settler.failed]);
   }
 
   async #loop(): Promise<never> {
@@ -112,14 +111,14 @@ export class Sender {
     const suspects = [...this.#suspects].filter(([topic]) => !skipped.includes(topic));
     const except = [...skipped, ...this.#suspects.keys()];
     const read = (sending: readonly PendingRow[]) =>
-      this.#store.oldestRows(batchRowsMax, { except }, [...this.#settling.rows, ...sending]);
+      this.#store.oldestRows(batchRowsMax, { except }, [...this.#settler.rowIds, ...sending.map(({ id }) => id)]);
     const { rows, isFull } = await (this.#ahead ?? read([]));
     // Without a backlog, an early read would only miss the rows that commit meanwhile.
     this.#ahead = isFull && suspects.length === 0 ? read(rows) : undefined;
     this.#ahead?.catch(() => {});
     if (rows.length > 0) await this.#sendBatch(rows);
     for (const [topic, countMax] of suspects) {
-      const own = await this.#store.oldestRows(countMax, { only: topic }, this.#settling.rows);
+      const own = await this.#store.oldestRows(countMax, { only: topic }, this.#settler.rowIds);
       if (own.rows.length > 0) await this.#sendBatch(own.rows);
       else this.#suspects.delete(topic);
     }
@@ -144,7 +143,9 @@ export class Sender {
     };
     try {
       for (const [topic, part] of byTopic) await this.#prepare(topic, part).catch((error) => failed(topic, error));
-      await this.#startSettling(rows, await markers.commit(this.#batch + 1, send, signal));
+      const marker = await markers.commit(this.#batch + 1, send, signal);
+      this.#batch = marker.batch;
+      await this.#settler.add(marker);
     } catch (error) {
       const isFenced = error instanceof ClusterError && error.code === "PRODUCER_FENCED";
       if (failure === undefined || isFenced || signal.aborted) throw error;
@@ -156,16 +157,6 @@ export class Sender {
       if (countMax < batchRowsMax) this.#suspects.set(topic, countMax);
       else this.#suspects.delete(topic);
     }
-  }
-
-  async #startSettling(rows: readonly PendingRow[], marker: Marker & Stored): Promise<void> {
-    this.#batch = marker.batch;
-    await this.#settling.done;
-    const settling = { rows, done: this.#store.settle(marker, false) };
-    this.#settling = settling;
-    settling.done.then(() => {
-      settling.rows = [];
-    }, this.#settleFailed.reject);
   }
 
   async #prepare(topic: string, part: readonly Outgoing[]): Promise<void> {
@@ -198,7 +189,7 @@ export class Sender {
       this.#suspects.set(topic, Math.ceil(batch.filter(({ row }) => row.topic === topic).length / 2));
     } else {
       const { position, id } = batch[0]!.row;
-      await this.#settling.done;
+      await this.#settler.flush();
       await this.#store.setAside(position, errorText(failure));
       this.#suspects.set(topic, 1);
       const problem = `row ${id} is set aside, and holds back its key until outbox.retry or outbox.discard`;

@@ -54,7 +54,7 @@ export async function takeOver(term: Term): Promise<RelayStore> {
         hasGap = true;
         await store.stop(markersExpired);
       }
-      await store.settle(marker, true);
+      await store.settle([marker], true);
     }
   }
   // A forced failover truncates each partition at another point, so a marker proves nothing about its records.

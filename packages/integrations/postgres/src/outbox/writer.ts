@@ -16,6 +16,7 @@ import {
 } from "@varve/client";
 import { checkNames, checkWhole, invalid } from "../base/options.ts";
 import { type Insert, joinTransaction } from "../database/joined.ts";
+import { onTransactionEnd } from "../database/transaction-end.ts";
 import { clockOffsetMs, onClientClock, processTimesOf } from "./job-times.ts";
 import type { LocalRelays } from "./local-relays.ts";
 import type { Attributes, OutboxTables } from "./tables.ts";
@@ -79,7 +80,10 @@ export function writerOf(given: WriterSettings, db: object): OutboxWriter {
   const { label, local } = settings;
   const execute = joinTransaction(label, db);
   const insert = (rows: Promise<readonly NewRow[]>) =>
-    insertInOrder(db, execute, insertSql(settings.tables), rows).then(() => local.noteAdded());
+    insertInOrder(db, execute, insertSql(settings.tables), rows).then(() => {
+      local.noteAdded();
+      onTransactionEnd(db, local.noteEnded);
+    });
   const sent = async (topic: TopicRef, record: ProducerRecord, trace: Record<string, string>) => {
     checkNames(`${label}: a record`, record, ["key", "value", "headers", "timestamp", "partition"]);
     const value = typeof topic === "string" ? record.value : await topic.encode(record.value);
