@@ -50,7 +50,7 @@ import { stateRows } from "./state.ts";
 import { sustained } from "./sustained.ts";
 import { throttledMove } from "./throttled-move.ts";
 import { tieredRows } from "./tiered.ts";
-import { transactionCommit, transactionProduce } from "./transactions.ts";
+import { transactionCommit, transactionProduce, transactionSingle } from "./transactions.ts";
 import { twoBrokers } from "./two-brokers.ts";
 import { typedConsume, typedPost, typedSend } from "./typed.ts";
 
@@ -98,6 +98,7 @@ export const rows: readonly Row[] = [
   mirror,
   transactionProduce,
   transactionCommit,
+  transactionSingle,
   ...stateRows,
   queueVersusRabbitMq,
   queueVersusKafka,

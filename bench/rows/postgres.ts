@@ -23,6 +23,7 @@ interface Stage {
   readonly varve: Varve;
   readonly pool: pg.Pool;
   readonly url: string;
+  readonly isQuick: boolean;
   /** Shrinks a count for a smoke test. */
   sized(count: number): number;
   /** A name for a topic, a table or a schema, which has not been used. */
@@ -49,7 +50,7 @@ function postgresRow(
       await settled(broker.pid);
       let names = 0;
       const sized = (count: number) => (isQuick ? perBatch : count);
-      const stage: Stage = { varve, pool, url, sized, freshName: () => `t${names++}` };
+      const stage: Stage = { varve, pool, url, isQuick, sized, freshName: () => `t${names++}` };
       const owned = resources.move();
       return { pair: (at) => pair(stage, at), close: () => owned.disposeAsync() };
     },
@@ -87,14 +88,18 @@ async function drainRate(queue: DatabaseQueue, sized: Stage["sized"]): Promise<n
   return count / ((performance.now() - startMs) / 1_000);
 }
 
-async function p99WaitMs(queue: DatabaseQueue, sized: Stage["sized"]): Promise<number> {
-  // The first two seconds open connections and compile code, and are not timed.
-  const untimed = 400;
-  const count = sized(untimed + 1_000);
+/** The first jobs of a latency row, 5 ms apart, open connections and compile code. They are not timed. */
+const untimed = 400;
+
+/** Adds `timed` jobs, `gapMs` apart. @returns the p99 from a job's commit to its handler. */
+async function p99WaitMs(queue: DatabaseQueue, timed: number, gapMs: number): Promise<number> {
+  const count = untimed + timed;
   const [committedMs, handledMs] = [new Map<number, number>(), new Map<number, number>()];
   await queue.start(({ addedMs }) => handledMs.set(addedMs, performance.now()));
   const startMs = performance.now();
-  const dueTimes = range(count).map((job) => Math.ceil(startMs) + 5 * job);
+  const dueTimes = range(count).map(
+    (job) => Math.ceil(startMs) + 5 * job + (gapMs - 5) * Math.max(0, job + 1 - untimed),
+  );
   const adds: Promise<unknown>[] = [];
   for (const addedMs of dueTimes) {
     await sleep(Math.max(0, addedMs - performance.now()));
@@ -121,7 +126,27 @@ const latency = queueRow(
     about: "from a job's commit to its handler, at 200 jobs/s; against pg-boss and BullMQ, both with NOTIFY",
   },
   { unit: "ms, p99", goal: { kind: "ratio at most", ratio: 1 } },
-  p99WaitMs,
+  (queue, sized) => p99WaitMs(queue, sized(untimed + 1_000) - untimed, 5),
+);
+
+const idleLatency = postgresRow(
+  {
+    name: "postgres-latency-idle",
+    about: "from a job's commit to its handler, the slowest of 30 jobs at one a second; against pg-boss with NOTIFY",
+    pairs: 3,
+    measures: { "pg-boss": { unit: "ms, p99", goal: { kind: "ratio at most", ratio: 2 } } },
+  },
+  async ({ varve, pool, url, isQuick, freshName }, at) => {
+    const on = (open: OpenDatabaseQueue) => async () => {
+      await using queue = await open(freshName());
+      return await p99WaitMs(queue, isQuick ? 2 : 30, 1_000);
+    };
+    const [value, floor] = await interleaved(at, [
+      on(varveOutboxes(varve, pool)),
+      on(pgBossQueues(url, pool)),
+    ] as const);
+    return { "pg-boss": { value, floor } };
+  },
 );
 
 const sinking = postgresRow(
@@ -207,4 +232,4 @@ const backlog = postgresRow(
   },
 );
 
-export const postgresRows: readonly Row[] = [drain, latency, sinking, backlog];
+export const postgresRows: readonly Row[] = [drain, latency, idleLatency, sinking, backlog];

@@ -7,6 +7,7 @@ import { pairedRow } from "../delivery/paired-row.ts";
 import type { Row } from "../row.ts";
 
 const commitIntervalMs = 100;
+const oneRecord = { value: jobValue, partition: 0 };
 
 interface Writer {
   post(topic: string, record: { readonly value: Uint8Array }): boolean;
@@ -33,6 +34,21 @@ async function onNewTopic(varve: Varve, topic: string, load: () => Promise<numbe
 async function perSecond(load: (startMs: number) => Promise<number>): Promise<number> {
   const startMs = performance.now();
   return (1_000 * (await load(startMs))) / (performance.now() - startMs);
+}
+
+async function medianMs(count: number, call: () => Promise<unknown>): Promise<number> {
+  const times: number[] = [];
+  while (times.length < count) {
+    const startMs = performance.now();
+    await call();
+    times.push(performance.now() - startMs);
+  }
+  return times.sort((one, other) => one - other)[count >> 1]!;
+}
+
+/** The median time of back-to-back transactions of one record. */
+function commitMs(varve: Varve, topic: string, count: number): Promise<number> {
+  return onNewTopic(varve, topic, () => medianMs(count, () => varve.transaction((tx) => tx.send(topic, oneRecord))));
 }
 
 export const transactionProduce: Row = pairedRow(
@@ -65,15 +81,19 @@ export const transactionCommit: Row = pairedRow(
   async ({ varve, directory, resources, isQuick }) => {
     const java = await startKafka(directory, resources);
     const count = isQuick ? 20 : 200;
-    async function medianMs(topic: string): Promise<number> {
-      const times: number[] = [];
-      while (times.length < count) {
-        const startMs = performance.now();
-        await varve.transaction((tx) => tx.send(topic, { value: jobValue, partition: 0 }));
-        times.push(performance.now() - startMs);
-      }
-      return times.sort((one, other) => one - other)[count >> 1]!;
-    }
-    return [(topic) => onNewTopic(varve, topic, () => medianMs(topic)), (topic) => java("commit", topic, count)];
+    return [(topic) => commitMs(varve, topic, count), (topic) => java("commit", topic, count)];
+  },
+);
+
+export const transactionSingle: Row = pairedRow(
+  "txn-single",
+  "back-to-back transactions of one 1 KiB record against plain sends of it: the SDK on one broker with fsync",
+  { unit: "ms, p50", goal: { kind: "ratio at most", ratio: 2.5 } },
+  async ({ varve, isQuick }) => {
+    const count = isQuick ? 20 : 1_000;
+    return [
+      (topic) => commitMs(varve, topic, count),
+      (topic) => onNewTopic(varve, topic, () => medianMs(count, () => varve.send(topic, oneRecord))),
+    ];
   },
 );
