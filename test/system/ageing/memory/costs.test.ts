@@ -77,11 +77,14 @@ test.for(cases)("the estimate covers the heap of $title", async ({ kind, title, 
     // The budget hears of some state once a second.
     await delay(2_000 + (state.settleMs ?? 0));
     const { heapUsed, arrayBuffers } = await cluster.memory(1);
-    return { heapUsed, arrayBuffers, estimate: await cluster.metric(1, "varve_memory_state_bytes") };
+    const budget = await cluster.metric(1, "varve_memory_budget_bytes");
+    return { heapUsed, arrayBuffers, budget, estimate: await cluster.metric(1, "varve_memory_state_bytes") };
   }
   // The first additions load and compile code.
-  const before = await measureAfter(Math.ceil(count / 4));
-  const after = await measureAfter(count);
+  let before = await measureAfter(Math.ceil(count / 4));
+  let after = await measureAfter(count);
+  // The estimate has buffers only while the total is the fuller bound, so both readings must be of one bound.
+  if (after.budget !== before.budget) [before, after] = [after, await measureAfter(count)];
   const [heap, buffers, estimate] = (["heapUsed", "arrayBuffers", "estimate"] as const).map((key) =>
     Math.round((after[key] - before[key]) / (count * state.entities)),
   );
