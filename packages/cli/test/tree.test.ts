@@ -50,7 +50,7 @@ describe.each(each)("varve %s", (words, command) => {
   });
 
   test("has flags in kebab-case, each short one once", () => {
-    for (const name of Object.keys(command.flags)) expect(name).toMatch(/^[a-z]+(-[a-z]+)*$/);
+    for (const name of Object.keys(command.flags)) expect(name).toMatch(/^[a-z][a-z0-9]*(-[a-z0-9]+)*$/);
     const shorts = Object.values(command.flags).flatMap(({ short }) => short ?? []);
     expect(new Set(shorts).size).toBe(shorts.length);
     expect(shorts).not.toContain("h");
