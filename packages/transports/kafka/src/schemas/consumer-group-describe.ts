@@ -1,5 +1,7 @@
 // Wire layout of ConsumerGroupDescribe.
 
+import { describedAssignment } from "./common-fields.ts";
+
 export const ConsumerGroupDescribe = {
   name: "ConsumerGroupDescribe",
   key: 69,
@@ -27,20 +29,8 @@ export const ConsumerGroupDescribe = {
             clientHost: "string",
             subscribedTopicNames: { arrayOf: "string" },
             subscribedTopicRegex: { type: "string", nullable: true, default: null },
-            assignment: {
-              type: {
-                topicPartitions: {
-                  arrayOf: { topicId: "uuid", topicName: "string", partitions: { arrayOf: "int32" } },
-                },
-              },
-            },
-            targetAssignment: {
-              type: {
-                topicPartitions: {
-                  arrayOf: { topicId: "uuid", topicName: "string", partitions: { arrayOf: "int32" } },
-                },
-              },
-            },
+            assignment: describedAssignment,
+            targetAssignment: describedAssignment,
             memberType: { type: "int8", since: 1, default: -1 },
           },
         },

@@ -1,5 +1,7 @@
 // Wire layout of Fetch.
 
+import { nodeEndpoint } from "./common-fields.ts";
+
 export const Fetch = {
   name: "Fetch",
   key: 1,
@@ -84,15 +86,6 @@ export const Fetch = {
         },
       },
     },
-    nodeEndpoints: {
-      tag: 0,
-      since: 16,
-      arrayOf: {
-        nodeId: "int32",
-        host: "string",
-        port: "int32",
-        rack: { type: "string", nullable: true, default: null },
-      },
-    },
+    nodeEndpoints: { tag: 0, since: 16, arrayOf: nodeEndpoint },
   },
 } as const;

@@ -1,5 +1,7 @@
 // Wire layout of Produce.
 
+import { nodeEndpoint } from "./common-fields.ts";
+
 export const Produce = {
   name: "Produce",
   key: 0,
@@ -47,15 +49,6 @@ export const Produce = {
       },
     },
     throttleTimeMs: "int32",
-    nodeEndpoints: {
-      tag: 0,
-      since: 10,
-      arrayOf: {
-        nodeId: "int32",
-        host: "string",
-        port: "int32",
-        rack: { type: "string", nullable: true, default: null },
-      },
-    },
+    nodeEndpoints: { tag: 0, since: 10, arrayOf: nodeEndpoint },
   },
 } as const;

@@ -1,5 +1,7 @@
 // Wire layout of ShareAcknowledge.
 
+import { nodeEndpoint } from "./common-fields.ts";
+
 export const ShareAcknowledge = {
   name: "ShareAcknowledge",
   key: 79,
@@ -42,13 +44,6 @@ export const ShareAcknowledge = {
         },
       },
     },
-    nodeEndpoints: {
-      arrayOf: {
-        nodeId: "int32",
-        host: "string",
-        port: "int32",
-        rack: { type: "string", nullable: true, default: null },
-      },
-    },
+    nodeEndpoints: { arrayOf: nodeEndpoint },
   },
 } as const;

@@ -1,5 +1,7 @@
 // Wire layout of ShareFetch.
 
+import { nodeEndpoint } from "./common-fields.ts";
+
 export const ShareFetch = {
   name: "ShareFetch",
   key: 78,
@@ -53,13 +55,6 @@ export const ShareFetch = {
         },
       },
     },
-    nodeEndpoints: {
-      arrayOf: {
-        nodeId: "int32",
-        host: "string",
-        port: "int32",
-        rack: { type: "string", nullable: true, default: null },
-      },
-    },
+    nodeEndpoints: { arrayOf: nodeEndpoint },
   },
 } as const;

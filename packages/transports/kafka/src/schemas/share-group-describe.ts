@@ -1,5 +1,7 @@
 // Wire layout of ShareGroupDescribe.
 
+import { describedAssignment } from "./common-fields.ts";
+
 export const ShareGroupDescribe = {
   name: "ShareGroupDescribe",
   key: 77,
@@ -25,13 +27,7 @@ export const ShareGroupDescribe = {
             clientId: "string",
             clientHost: "string",
             subscribedTopicNames: { arrayOf: "string" },
-            assignment: {
-              type: {
-                topicPartitions: {
-                  arrayOf: { topicId: "uuid", topicName: "string", partitions: { arrayOf: "int32" } },
-                },
-              },
-            },
+            assignment: describedAssignment,
           },
         },
         authorizedOperations: { type: "int32", default: -2147483648 },
