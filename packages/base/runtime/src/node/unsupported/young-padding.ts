@@ -12,7 +12,11 @@ import { isNode } from "../engine.ts";
 import { isDisabled } from "./switch.ts";
 
 const mebibyte = 1_048_576;
-const pieceBytes = 8 * mebibyte;
+/**
+ * A `transfer` subtracts its piece before it adds it again, which lowers the low point. With pieces of 8 MiB that
+ * used up a small heap's headroom, and full collections came back.
+ */
+const pieceBytes = 2 * mebibyte;
 /** The bytes of new buffers after which V8 is made to run a young collection, while the caller holds few buffers. */
 const earlyBytes = 8 * mebibyte;
 /**
@@ -96,10 +100,7 @@ export class YoungPadding {
    */
   #renew(): void {
     this.#unrenewedBytes = 0;
-    // V8 subtracts a piece before it adds it again, which would lower the low point.
-    const standIn = newPiece();
     for (let at = 0; at < this.#youngCount; at++) this.#pieces[at] = this.#pieces[at]!.transfer();
-    standIn.transfer(0);
   }
 }
 
