@@ -17,6 +17,7 @@ export const services: Readonly<Record<string, string>> = {
   "varve.v1.Transactions": "transaction",
   "varve.v1.Queues": "queue",
   "varve.v1.Jobs": "job",
+  "varve.v1.Keys": "key",
   "varve.v1.JobCoordination": "jobCoordination",
   "varve.v1.Schedules": "schedule",
   "varve.v1.Security": "security",

@@ -24,6 +24,7 @@ const protoFiles = [
   "varve/v1/groups.proto",
   "varve/v1/job_coordination.proto",
   "varve/v1/jobs.proto",
+  "varve/v1/keys.proto",
   "varve/v1/links.proto",
   "varve/v1/metadata.proto",
   "varve/v1/queues.proto",

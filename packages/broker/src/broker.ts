@@ -46,6 +46,7 @@ import { DuplicateFindings } from "./health/duplicate-findings.ts";
 import { idleDiskFindings, stallFindings } from "./health/node-findings.ts";
 import { waitingFindings } from "./health/waiting-findings.ts";
 import { HealthSources } from "./health-sources.ts";
+import { createKeys } from "./keys/keys.ts";
 import { logSizes } from "./local-logs/log-sizes.ts";
 import { type DrainingOptions, drain, waitForRelease } from "./membership/draining.ts";
 import { Membership } from "./membership/membership.ts";
@@ -330,6 +331,7 @@ export function createBroker(
     options.startMirrors,
     lifetime.signal,
   );
+  const keys = createKeys(context);
   const coordinators = [groups, catalog, transactions, queues];
   const draining: DrainingOptions = {
     clock,
@@ -360,7 +362,7 @@ export function createBroker(
   }
 
   return {
-    api: (listener) => clientApi(context, transactions.writeGate, listener, logger),
+    api: (listener) => Object.assign(clientApi(context, transactions.writeGate, listener, logger), keys),
     groupApi: (listener) => groupApi(context, groups, listener),
     transactionApi: transactions.api,
     incarnation: options.incarnation,

@@ -57,6 +57,7 @@ export { ConnectionQuotaError, TlsError } from "@varve/transport-grpc";
 export type { Settled } from "./base/errors/errors.ts";
 export {
   ChangeError,
+  ConflictError,
   ConnectError,
   DamagedRecordsError,
   DeliveryError,
@@ -145,6 +146,14 @@ export type { GroupOffset } from "./log/group-admin/queries.ts";
 export type { SeekEffect } from "./log/group-admin/seek-effect.ts";
 export type { PartitionSeek, SeekOptions, SeekPlan } from "./log/group-admin/seek-plan.ts";
 export type { SeekOffset, SeekTarget } from "./log/group-admin/seek-target.ts";
+export type {
+  AppendedRecord,
+  AppendOptions,
+  AppendReceipt,
+  KeyHistory,
+  KeyLog,
+  ReadKeyOptions,
+} from "./log/keys/key-log.ts";
 export { partitionOfKey } from "./log/producer/partitioner.ts";
 export type { ProducerOptions, SendOptions, WaitOptions } from "./log/producer/producer-options.ts";
 export type { RawBatch } from "./log/producer/raw-log.ts";

@@ -12,6 +12,7 @@ import type {
 import type { ClusterApi } from "./cluster-api.ts";
 import type { EpochEndOffset, EpochLookup } from "./data.ts";
 import type { InspectionApi } from "./inspection-api.ts";
+import type { KeyApi } from "./keys.ts";
 import type { Outcome } from "./outcome.ts";
 
 export interface OffsetLookup extends Omit<ListOffsetsEntry, "position"> {
@@ -27,7 +28,7 @@ export interface ClusterLayout extends ClusterDescription {
   readonly brokers: readonly (BrokerDescription & { readonly rack: string })[];
 }
 
-export interface BrokerApi extends ClusterApi, InspectionApi {
+export interface BrokerApi extends ClusterApi, InspectionApi, KeyApi {
   describeCluster(signal: AbortSignal): Promise<ClusterLayout>;
   listOffsets(entries: readonly OffsetLookup[], signal: AbortSignal): Promise<readonly Outcome<ListedOffset>[]>;
   /** Looks up a topic in this broker's metadata. It is cheap enough for the data path. */

@@ -109,6 +109,8 @@ export interface FetchEntry {
   readonly leaderEpoch: number | undefined;
   /** Whether only the leader may serve this partition, whatever `FetchRequest.rack` says. */
   readonly isLeaderOnly?: boolean;
+  /** The hash of the only key that the reader wants. Batches without that key may be left out, and so may markers. */
+  readonly keyHash?: number;
 }
 
 export type FetchResult =

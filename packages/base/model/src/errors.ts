@@ -8,6 +8,7 @@ export type ErrorReason =
   | "max.message.bytes"
   | "segment.bytes"
   | "cleanup.policy"
+  | "key.index"
   | "message.timestamp.before.max.ms"
   | "message.timestamp.after.max.ms"
   /** The partition's end offset is unknown until more replicas are in sync. */

@@ -31,6 +31,8 @@ export const featureLevels = {
   transactionReservations: 9,
   /** A queue's reservation covers jobs that keep their result or have retry options. */
   reservedNamedJobs: 9,
+  /** The topic setting `key.index`. */
+  keyIndex: 9,
 } as const;
 
 /** The lowest and highest feature level at which a node can run, both inclusive. */

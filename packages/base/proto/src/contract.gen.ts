@@ -3237,6 +3237,122 @@ export interface LocateDeadLettersResponse {
   ranges: readonly LetterRange[];
 }
 
+export interface KeyPositionInput {
+  offset?: number | undefined;
+  epoch?: number | undefined;
+}
+export interface KeyPosition {
+  offset: number;
+  epoch: number;
+}
+
+export interface KeyReadInput {
+  key?: Uint8Array | undefined;
+  after?: KeyPositionInput | null | undefined;
+  limit?: number | undefined;
+  isLatest?: boolean | undefined;
+  follows?: boolean | undefined;
+}
+export interface KeyRead {
+  key: Uint8Array;
+  after: KeyPosition | null;
+  limit: number;
+  isLatest: boolean;
+  follows: boolean;
+}
+
+export interface ReadKeysRequestInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  leaderEpoch?: number | undefined;
+  maxWaitMs?: number | undefined;
+  entries?: readonly KeyReadInput[] | undefined;
+}
+export interface ReadKeysRequest {
+  topicId: Uint8Array;
+  partition: number;
+  leaderEpoch?: number | undefined;
+  maxWaitMs: number;
+  entries: readonly KeyRead[];
+}
+
+export interface KeyRecordInput {
+  offset?: number | undefined;
+  leaderEpoch?: number | undefined;
+  timestampMs?: number | undefined;
+  content?: Uint8Array | undefined;
+}
+export interface KeyRecord {
+  offset: number;
+  leaderEpoch: number;
+  timestampMs: number;
+  content: Uint8Array;
+}
+
+export interface KeyPageInput {
+  error?: ErrorInput | null | undefined;
+  records?: readonly KeyRecordInput[] | undefined;
+  next?: KeyPositionInput | null | undefined;
+  more?: boolean | undefined;
+}
+export interface KeyPage {
+  error: Error | null;
+  records: readonly KeyRecord[];
+  next: KeyPosition | null;
+  more: boolean;
+}
+
+export interface ReadKeysResponseInput {
+  results?: readonly KeyPageInput[] | undefined;
+}
+export interface ReadKeysResponse {
+  results: readonly KeyPage[];
+}
+
+export interface KeyAppendInput {
+  batch?: Uint8Array | undefined;
+  after?: KeyPositionInput | null | undefined;
+  isUnconditional?: boolean | undefined;
+}
+export interface KeyAppend {
+  batch: Uint8Array;
+  after: KeyPosition | null;
+  isUnconditional: boolean;
+}
+
+export interface AppendKeysRequestInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+  leaderEpoch?: number | undefined;
+  maxWaitMs?: number | undefined;
+  entries?: readonly KeyAppendInput[] | undefined;
+}
+export interface AppendKeysRequest {
+  topicId: Uint8Array;
+  partition: number;
+  leaderEpoch?: number | undefined;
+  maxWaitMs: number;
+  entries: readonly KeyAppend[];
+}
+
+export interface KeyAppendResultInput {
+  error?: ErrorInput | null | undefined;
+  next?: KeyPositionInput | null | undefined;
+  isUncertain?: boolean | undefined;
+}
+export interface KeyAppendResult {
+  error: Error | null;
+  next: KeyPosition | null;
+  isUncertain: boolean;
+}
+
+export interface AppendKeysResponseInput {
+  results?: readonly KeyAppendResultInput[] | undefined;
+}
+export interface AppendKeysResponse {
+  results: readonly KeyAppendResult[];
+}
+
 export interface JobClaimInput {
   offset?: number | undefined;
   high?: number | undefined;

@@ -190,6 +190,14 @@ export const jobMethods: {
   LocateDeadLetters: [tables.LocateDeadLettersRequest, tables.LocateDeadLettersResponse],
 });
 
+export const keyMethods: {
+  readonly ReadKeys: MethodCodec<contract.ReadKeysRequestInput, contract.ReadKeysRequest, contract.ReadKeysResponseInput, contract.ReadKeysResponse>;
+  readonly AppendKeys: MethodCodec<contract.AppendKeysRequestInput, contract.AppendKeysRequest, contract.AppendKeysResponseInput, contract.AppendKeysResponse>;
+} = /* @__PURE__ */ methodCodecs("varve.v1.Keys", {
+  ReadKeys: [tables.ReadKeysRequest, tables.ReadKeysResponse],
+  AppendKeys: [tables.AppendKeysRequest, tables.AppendKeysResponse],
+});
+
 export const jobCoordinationMethods: {
   readonly ClaimJobs: MethodCodec<contract.ClaimJobsRequestInput, contract.ClaimJobsRequest, contract.ClaimJobsResponseInput, contract.ClaimJobsResponse>;
   readonly DescribeJob: MethodCodec<contract.DescribeJobRequestInput, contract.DescribeJobRequest, contract.DescribeJobResponseInput, contract.DescribeJobResponse>;

@@ -11,6 +11,7 @@ const files = [
   "varve/v1/data.proto",
   "varve/v1/exchanges.proto",
   "varve/v1/job_coordination.proto",
+  "varve/v1/keys.proto",
   "varve/v1/links.proto",
   "varve/v1/records.proto",
   "varve/v1/schedules.proto",

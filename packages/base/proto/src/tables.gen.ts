@@ -1467,6 +1467,59 @@ export const LetterRange: Table = () => ({ name: "LetterRange", fields: [
 export const LocateDeadLettersResponse: Table = () => ({ name: "LocateDeadLettersResponse", fields: [
   { number: 1, name: "ranges", type: LetterRange, label: "repeated" },
 ] });
+export const KeyPosition: Table = () => ({ name: "KeyPosition", fields: [
+  { number: 1, name: "offset", type: "int64", as: "offset" },
+  { number: 2, name: "epoch", type: "int32" },
+] });
+export const KeyRead: Table = () => ({ name: "KeyRead", fields: [
+  { number: 1, name: "key", type: "bytes" },
+  { number: 2, name: "after", type: KeyPosition },
+  { number: 3, name: "limit", type: "uint32" },
+  { number: 4, name: "isLatest", type: "bool" },
+  { number: 5, name: "follows", type: "bool" },
+] });
+export const ReadKeysRequest: Table = () => ({ name: "ReadKeysRequest", fields: [
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
+  { number: 2, name: "partition", type: "int32", isInId: true },
+  { number: 3, name: "leaderEpoch", type: "int32", label: "optional" },
+  { number: 4, name: "maxWaitMs", type: "uint32" },
+  { number: 5, name: "entries", type: KeyRead, label: "repeated" },
+] });
+export const KeyRecord: Table = () => ({ name: "KeyRecord", fields: [
+  { number: 1, name: "offset", type: "int64", as: "offset" },
+  { number: 2, name: "leaderEpoch", type: "int32" },
+  { number: 3, name: "timestampMs", type: "int64", as: "safeInteger" },
+  { number: 4, name: "content", type: "bytes" },
+] });
+export const KeyPage: Table = () => ({ name: "KeyPage", fields: [
+  { number: 1, name: "error", type: Error },
+  { number: 2, name: "records", type: KeyRecord, label: "repeated" },
+  { number: 3, name: "next", type: KeyPosition },
+  { number: 4, name: "more", type: "bool" },
+] });
+export const ReadKeysResponse: Table = () => ({ name: "ReadKeysResponse", fields: [
+  { number: 1, name: "results", type: KeyPage, label: "repeated" },
+] });
+export const KeyAppend: Table = () => ({ name: "KeyAppend", fields: [
+  { number: 1, name: "batch", type: "bytes" },
+  { number: 2, name: "after", type: KeyPosition },
+  { number: 3, name: "isUnconditional", type: "bool" },
+] });
+export const AppendKeysRequest: Table = () => ({ name: "AppendKeysRequest", fields: [
+  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
+  { number: 2, name: "partition", type: "int32", isInId: true },
+  { number: 3, name: "leaderEpoch", type: "int32", label: "optional" },
+  { number: 4, name: "maxWaitMs", type: "uint32" },
+  { number: 5, name: "entries", type: KeyAppend, label: "repeated" },
+] });
+export const KeyAppendResult: Table = () => ({ name: "KeyAppendResult", fields: [
+  { number: 1, name: "error", type: Error },
+  { number: 2, name: "next", type: KeyPosition },
+  { number: 3, name: "isUncertain", type: "bool" },
+] });
+export const AppendKeysResponse: Table = () => ({ name: "AppendKeysResponse", fields: [
+  { number: 1, name: "results", type: KeyAppendResult, label: "repeated" },
+] });
 export const JobClaim: Table = () => ({ name: "JobClaim", fields: [
   { number: 1, name: "offset", type: "int64", as: "offset" },
   { number: 2, name: "high", type: "sfixed32" },

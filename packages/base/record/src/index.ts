@@ -59,7 +59,7 @@ export { parseJsonExactly } from "./json/exact.ts";
 export { toField, toHeaders, toKey } from "./json/fields.ts";
 export { closingQuote, compact, excerpt, membersOf, partsOf, unquote } from "./json/source.ts";
 export { batchHeaderBytes, batchLengthOffsetBytes, checksummedAt } from "./layout.ts";
-export { murmur2, partitionForKey } from "./murmur2.ts";
+export { keyHashOf, murmur2, partitionForKey } from "./murmur2.ts";
 export {
   checkCompressedRecords,
   checkKeys,

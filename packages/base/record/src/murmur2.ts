@@ -7,17 +7,16 @@ const multiplier = 0x5bd1e995;
  * Hashes a record key to an int32, as Kafka's partitioner does. Source: MurmurHash2 by Austin Appleby, with
  * Kafka's seed.
  */
-export function murmur2(bytes: Uint8Array): number {
-  const length = bytes.length;
-  let hash = seed ^ length;
-  let at = 0;
-  for (const stop = length - 3; at < stop; at += 4) {
+export function murmur2(bytes: Uint8Array, start = 0, end: number = bytes.length): number {
+  let hash = seed ^ (end - start);
+  let at = start;
+  for (const stop = end - 3; at < stop; at += 4) {
     let word = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
     word = Math.imul(word, multiplier);
     word ^= word >>> 24;
     hash = Math.imul(hash, multiplier) ^ Math.imul(word, multiplier);
   }
-  const left = length - at;
+  const left = end - at;
   if (left === 3) hash ^= bytes[at + 2]! << 16;
   if (left >= 2) hash ^= bytes[at + 1]! << 8;
   if (left >= 1) hash = Math.imul(hash ^ bytes[at]!, multiplier);
@@ -30,5 +29,14 @@ export function murmur2(bytes: Uint8Array): number {
  * @param partitionCount at least 1.
  */
 export function partitionForKey(key: Uint8Array, partitionCount: number): number {
-  return (murmur2(key) & 0x7fff_ffff) % partitionCount;
+  return partitionForHash(murmur2(key), partitionCount);
+}
+
+export function partitionForHash(hash: number, partitionCount: number): number {
+  return (hash & 0x7fff_ffff) % partitionCount;
+}
+
+/** The hash under which the key index lists a key: murmur2, unsigned. */
+export function keyHashOf(bytes: Uint8Array, start?: number, end?: number): number {
+  return murmur2(bytes, start, end) >>> 0;
 }

@@ -14,6 +14,7 @@ import {
 import { decompressedBytesMax, recordsBytesBound } from "./decompressed-size.ts";
 import * as header from "./header.ts";
 import * as layout from "./layout.ts";
+import { murmur2, partitionForHash } from "./murmur2.ts";
 import { RecordReader } from "./record-reader.ts";
 import { checkFrame, hasSafeTimes, hex, invalid, wrongChecksum } from "./validate.ts";
 
@@ -29,6 +30,8 @@ export interface ProduceBounds {
   readonly timestampBeforeMaxMs: number;
   /** The topic's `message.timestamp.after.max.ms`: how far a record's timestamp may lie in the future. */
   readonly timestampAfterMaxMs: number;
+  /** Set for a topic with `key.index`, whose keys must each be in the partition where a lookup expects it. */
+  readonly placement?: { readonly partition: number; readonly partitionCount: number };
 }
 
 const tooLargeDecompressed: Failure = {
@@ -64,11 +67,13 @@ export function checkProducedBatch(
       `one batch is expected for each partition of a request; its ${sizeBytes} bytes are followed by ${bytes.length - sizeBytes} more`,
     );
   }
+  const rule = isCompressed(bytes) ? undefined : topicRule(bounds, nowMs);
   return (
     checkAttributes(header.attributesOf(bytes, 0)) ??
     checkOffsets(bytes) ??
     checkProducer(bytes) ??
-    checkTimes(bytes, bounds, nowMs, compression)
+    checkTimes(bytes, bounds, nowMs) ??
+    (rule && checkUncompressed(bytes, compression, rule))
   );
 }
 
@@ -86,13 +91,9 @@ export function checkCompressedRecords(
   compression: Compression,
 ): Steps<Failure | undefined> | undefined {
   if (!isCompressed(bytes)) return undefined;
-  const ruleOfTimes = timeRule(bounds, nowMs);
-  if (!needsKeys && ruleOfTimes === undefined && fitsUnopened(bytes, compression)) return undefined;
-  return checkRecords(
-    bytes,
-    compression,
-    (reader) => ruleOfTimes?.(reader) ?? (needsKeys ? keyRule(reader) : undefined),
-  );
+  const rule = topicRule(bounds, nowMs);
+  if (!needsKeys && rule === undefined && fitsUnopened(bytes, compression)) return undefined;
+  return checkRecords(bytes, compression, (reader) => rule?.(reader) ?? (needsKeys ? keyRule(reader) : undefined));
 }
 
 /**
@@ -165,6 +166,22 @@ function keyRule(reader: RecordReader): Failure | undefined {
   const record = `record ${reader.offset + 1} of ${reader.recordCount}`;
   const message = `${record} in the batch has no key; a topic with cleanup.policy=compact requires one`;
   return { code: "INVALID_RECORD", message, details: { reason: "cleanup.policy" } };
+}
+
+/** Returns a check of each record against the topic's bounds, if they have any for single records. */
+function topicRule(bounds: ProduceBounds, nowMs: number): RecordRule | undefined {
+  const ruleOfTimes = timeRule(bounds, nowMs);
+  if (bounds.placement === undefined) return ruleOfTimes;
+  const { partition, partitionCount } = bounds.placement;
+  return (reader) => {
+    const { window, keyAt, keyLength } = reader;
+    const own = keyLength < 0 ? partition : partitionForHash(murmur2(window, keyAt, keyAt + keyLength), partitionCount);
+    if (own === partition) return ruleOfTimes?.(reader);
+    const problem = `the key of record ${reader.offset + 1} of ${reader.recordCount} belongs in partition ${own}, not ${partition}`;
+    const advice = "name no partition, and with librdkafka set partitioner=murmur2_random";
+    const message = `${problem}; a topic with key.index places keys as Kafka's Java client does, so ${advice}`;
+    return { code: "INVALID_RECORD", message, details: { reason: "key.index" } };
+  };
 }
 
 /**
@@ -240,17 +257,10 @@ function checkProducer(bytes: Uint8Array): Failure | undefined {
   return sequence < 0 ? invalid(`baseSequence is ${sequence} with producerId ${id}; it must be at least 0`) : undefined;
 }
 
-function checkTimes(
-  bytes: Uint8Array,
-  bounds: ProduceBounds,
-  nowMs: number,
-  compression: Compression,
-): Failure | undefined {
+function checkTimes(bytes: Uint8Array, bounds: ProduceBounds, nowMs: number): Failure | undefined {
   if (!hasSafeTimes(bytes, 0)) return badTime("a timestamp is outside ±(2^53 - 1) ms");
   if (bounds.timestampType === "LogAppendTime") return undefined;
-  const failure = checkTime("maxTimestamp", header.maxTimestampOf(bytes, 0), bounds, nowMs);
-  const rule = isCompressed(bytes) ? undefined : timeRule(bounds, nowMs);
-  return failure ?? (rule && checkUncompressed(bytes, compression, rule));
+  return checkTime("maxTimestamp", header.maxTimestampOf(bytes, 0), bounds, nowMs);
 }
 
 function checkTime(field: string, time: number, bounds: ProduceBounds, nowMs: number): Failure | undefined {

@@ -1,6 +1,6 @@
 // Implements `BrokerApi` for one listener by routing each call to a handler or the controller.
 
-import type { BrokerApi, NewTopic, Outcome, TopicSummary } from "@varve/api";
+import type { BrokerApi, KeyApi, NewTopic, Outcome, TopicSummary } from "@varve/api";
 import type { WriteClass } from "@varve/log";
 import { ClusterError, countNodes, type ListenerId } from "@varve/model";
 import type { Logger } from "@varve/runtime";
@@ -36,7 +36,12 @@ import { describeTraffic } from "./traffic.ts";
  * Creates the handlers of produce, fetch and admin requests for one client listener.
  * @param listener selects the broker addresses to advertise to these clients.
  */
-export function clientApi(context: BrokerContext, gate: WriteGate, listener: ListenerId, logger: Logger): BrokerApi {
+export function clientApi(
+  context: BrokerContext,
+  gate: WriteGate,
+  listener: ListenerId,
+  logger: Logger,
+): Omit<BrokerApi, keyof KeyApi> {
   const { link, metadata, producerIds } = context;
   return {
     ...inspectionApi(context, listener),

@@ -2,12 +2,13 @@
 // fetch.ts decides when to try again.
 
 import type { FetchEntry, FetchRequest, FetchResult } from "@varve/api";
-import type { CommittedReadResult } from "@varve/log";
-import { appended, type ClusterError, failureOf, offsetZero, pendingEndFailure } from "@varve/model";
+import type { CommittedReadResult, PartitionLog } from "@varve/log";
+import { appended, type ClusterError, failureOf, type Offset, offsetZero, pendingEndFailure } from "@varve/model";
 import { releaseAll } from "@varve/runtime";
 import { RemoteRangeError } from "@varve/tiered";
 import type { WaitLimit } from "../budget/fetch-budget.ts";
 import type { BrokerContext } from "../context.ts";
+import { skipToKey } from "../local-logs/skip-to-key.ts";
 import { corruptionFailure, unreadable } from "../local-logs/unreadable.ts";
 import { type ClientLocation, endOf, preferredReplica, type ReadSource, readSource } from "./read-replica.ts";
 
@@ -196,8 +197,7 @@ export class FetchAttempt {
       // The high watermark of a new leader or a follower may trail the consumer's offset, so wait.
       return entry.from <= log.logEnd ? batchesResult(source, noBatches) : outOfRange(source, entry);
     }
-    const { isolation, memory } = this.#request;
-    const end = endOf(source, isolation);
+    const end = endOf(source, this.#request.isolation);
     if (entry.from === end) {
       this.#noteAtEnd(entry);
       return batchesResult(source, noBatches);
@@ -205,15 +205,22 @@ export class FetchAttempt {
     const bytesMax = Math.min(entry.maxBytes, left);
     if (isRemote(source, entry)) return this.#remoteResult(source, entry, bytesMax, left);
     const reading =
-      isolation === "read-committed"
-        ? log.readCommitted(entry.from, bytesMax, end, memory)
-        : log.read(entry.from, bytesMax, end, memory);
+      entry.keyHash === undefined
+        ? this.#readLog(log, entry.from, bytesMax, end)
+        : skipToKey(log, entry, end).then(({ from, isDense }) => this.#readLog(log, from, isDense ? bytesMax : 1, end));
     const bounds = { end, bytesMax, left };
     if (!(reading instanceof Promise)) return this.#localResult(source, entry, reading, bounds);
     return reading.then(
       (read) => this.#localResult(source, entry, read, bounds),
       (error: unknown) => ({ kind: "failed", failure: unreadable(error) }),
     );
+  }
+
+  #readLog(log: PartitionLog, from: Offset, bytesMax: number, end: Offset) {
+    const { isolation, memory } = this.#request;
+    return isolation === "read-committed"
+      ? log.readCommitted(from, bytesMax, end, memory)
+      : log.read(from, bytesMax, end, memory);
   }
 
   #localResult(

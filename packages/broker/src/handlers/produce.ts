@@ -12,6 +12,7 @@ import {
   checkProducedBatch,
   codecOf,
   isTransactional,
+  type ProduceBounds,
   producerEpochOf,
   producerIdOf,
 } from "@varve/record";
@@ -28,7 +29,7 @@ import { delayWrite, hasDelayedWrite } from "./produce-order.ts";
 type Target = Pick<GatedBatch, "partition" | "leadership">;
 
 /** Checks a partition just before a batch is appended, and returns the error if the append must not happen. */
-type AppendCheck = (partition: Partition, leadership: Leadership) => Failure | undefined;
+export type AppendCheck = (partition: Partition, leadership: Leadership) => Failure | undefined;
 
 const outsideTransaction: Failure = {
   code: "INVALID_REQUEST",
@@ -46,11 +47,13 @@ const mixedProducers: Failure = {
 /**
  * Handles a produce request. Borrows the request's batches until it returns, and retains those that must wait.
  * @param gate verifies transactional batches. Without it, they are rejected.
+ * @param condition is checked for each other batch.
  */
 export function produce(
   context: BrokerContext,
   received: ProduceRequest,
   gate?: WriteGate,
+  condition?: AppendCheck,
 ): Promise<readonly ProduceResult[]> {
   const request = received.acks === "none" ? withoutFences(received) : received;
   return new Promise((resolve, reject) => {
@@ -59,7 +62,7 @@ export function produce(
     const targets = entries.map((entry) => validate(context, acks, entry));
     const unfinished = startRecordChecks(context, entries, targets);
     if (unfinished === undefined && !targets.some(isBehindDelayedWrite))
-      submit(context, request, targets, pending, gate);
+      submit(context, request, targets, pending, gate, condition);
     else {
       const partitions = targets.flatMap((target) => ("code" in target ? [] : target.partition));
       const batches = entries.map(({ batch }) => batch);
@@ -72,7 +75,7 @@ export function produce(
         const current = targets.map((target, index) =>
           "code" in target ? target : findTarget(context, acks, entries[index]!),
         );
-        submit(context, request, current, pending, gate);
+        submit(context, request, current, pending, gate, condition);
       })
         .catch(reject)
         .finally(() => releaseAll(batches));
@@ -97,10 +100,11 @@ function isBehindDelayedWrite(target: Failure | Target): boolean {
  * @returns the unfinished validations, by the index of their request entry.
  */
 function startRecordChecks(
-  { clock, compression }: BrokerContext,
+  context: BrokerContext,
   entries: readonly ProduceEntry[],
   targets: (Failure | Target)[],
 ): Map<number, Steps<Failure | undefined>> | undefined {
+  const { clock, compression } = context;
   let unfinished: Map<number, Steps<Failure | undefined>> | undefined;
   let slicer: TimeSlicer | undefined;
   for (let index = 0; index < entries.length; index += 1) {
@@ -108,11 +112,10 @@ function startRecordChecks(
     if ("code" in target) continue;
     const { batch } = entries[index]!;
     if (codecOf(attributesOf(batch, 0)) === "none") continue;
-    const { batchBounds, config } = target.partition;
     const check = checkCompressedRecords(
       batch,
-      batchBounds,
-      config["cleanup.policy"].includes("compact"),
+      boundsOf(context, target.partition),
+      target.partition.config["cleanup.policy"].includes("compact"),
       clock.wallMs(),
       compression,
     );
@@ -134,6 +137,7 @@ function submit(
   targets: readonly (Failure | Target)[],
   pending: PendingProduce,
   gate: WriteGate | undefined,
+  condition: AppendCheck | undefined,
 ): void {
   const gated: GatedBatch[] = [];
   for (let index = 0; index < entries.length; index += 1) {
@@ -142,7 +146,7 @@ function submit(
     const target = targets[index]!;
     if ("code" in target) failEntry(context, entry, target, index, pending);
     else if (!isTransactional(attributesOf(entry.batch, 0)))
-      write(context, acks, entry, target.partition, index, pending);
+      write(context, acks, entry, target.partition, index, pending, condition);
     else if (gate === undefined || transaction === undefined || acks !== "all") pending.fail(index, outsideTransaction);
     else if (gated.length > 0 && !isSameProducer(gated[0]!.batch, entry.batch)) pending.fail(index, mixedProducers);
     else {
@@ -226,7 +230,7 @@ function validate(context: BrokerContext, acks: Acks, entry: ProduceEntry): Fail
   if ("code" in target) return target;
   const failure = checkProducedBatch(
     entry.batch,
-    target.partition.batchBounds,
+    boundsOf(context, target.partition),
     context.clock.wallMs(),
     context.compression,
   );
@@ -248,6 +252,12 @@ function validate(context: BrokerContext, acks: Acks, entry: ProduceEntry): Fail
   if (failure.details?.reason !== "max.message.bytes") return failure;
   // Without this, the SDK of 0.5.0 sends a batch with a very high compression ratio uncompressed.
   return { ...failure, details: { ...failure.details, allowsAnyRatio: true } };
+}
+
+function boundsOf({ metadata }: BrokerContext, { id, config, batchBounds }: Partition): ProduceBounds {
+  if (!config["key.index"]) return batchBounds;
+  const partitionCount = metadata.image.topics.get(id.topicId)?.partitions.size ?? 1;
+  return { ...batchBounds, placement: { partition: id.partition, partitionCount } };
 }
 
 function findTarget(context: BrokerContext, acks: Acks, entry: ProduceEntry): Failure | Target {

@@ -13,6 +13,7 @@ import type { QueueOptions } from "../jobs/queue-object/queue-options.ts";
 import type { Send } from "../jobs/request-reply/request-protocol.ts";
 import type { Consumer } from "../log/consumer/consumer.ts";
 import type { Member } from "../log/group/member.ts";
+import { KeyCalls } from "../log/keys/key-calls.ts";
 import type { WaitOptions } from "../log/producer/producer-options.ts";
 import { Transactions } from "../log/transaction/transactions.ts";
 import { ClientProducers } from "../log/typed/client-producers.ts";
@@ -35,6 +36,7 @@ export class ClientResources {
   readonly transactions: Transactions;
   readonly queues: Queues;
   #jobs: JobLookups | undefined;
+  #keys: KeyCalls | undefined;
   #queueHost: QueueHost | undefined;
   readonly #definedQueues = new WeakMap<QueueDefinition, Queue>();
   readonly #context: ClientContext;
@@ -53,6 +55,11 @@ export class ClientResources {
   get lookups(): JobLookups {
     this.#jobs ??= new JobLookups(this.#context);
     return this.#jobs;
+  }
+
+  get keys(): KeyCalls {
+    this.#keys ??= new KeyCalls(this.#context);
+    return this.#keys;
   }
 
   get isClosed(): boolean {
@@ -106,6 +113,7 @@ export class ClientResources {
     if (this.members.size + this.queues.workers.size > 0) await this.#closeMembers(options.signal);
     if (hooks.length > 0) await untilAborted(hooksEnded, options.signal).catch(() => {});
     if (this.#queueHost !== undefined) await untilAborted(this.#queueHost.adds.drain(), options.signal).catch(() => {});
+    if (this.#keys !== undefined) await untilAborted(this.#keys.drain(), options.signal).catch(() => {});
     this.queues.requester.close();
     await this.transactions.close(options);
     const ended = await this.producers.close(options);

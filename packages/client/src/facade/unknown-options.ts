@@ -104,7 +104,7 @@ const known: { readonly [Place in keyof OptionsByPlace]: Record<keyof OptionsByP
   reply: names("value", "headers"),
   record: names("key", "value", "headers", "timestamp", "partition", "jobOptions"),
   jobOptions: jobOptionNames,
-  consume: { ...reading, ...names("partitions", "includeRedriven") },
+  consume: { ...reading, ...names("partitions", "includeRedriven", "key") },
   assignment: names("topic", "partition", "from", "until"),
   "group consume": { ...member, ...names("commit", "positionsIn", "readPositions") },
   run: { ...member, ...runBounds, ...names("orderBy", "retry", "deadLetter", "onError") },

@@ -44,6 +44,7 @@ import type { Assignment, ConsumerOptions } from "../log/consumer/consumer-optio
 import type { GroupConsumer } from "../log/group/group-consumer.ts";
 import type { GroupConsumerOptions, Subscription } from "../log/group/group-options.ts";
 import { startConsumer } from "../log/group/start-consumer.ts";
+import { KeyLog } from "../log/keys/key-log.ts";
 import type { ProducerOptions, WaitOptions } from "../log/producer/producer-options.ts";
 import { startRun } from "../log/run/dispatcher.ts";
 import type { GroupRun, HandlerContext, RecordHandler, RunOptions } from "../log/run/run-options.ts";
@@ -232,6 +233,19 @@ export class Varve implements AsyncDisposable {
     return andThen(this.#encode(topic, record, options?.signal), (encoded) =>
       this.#resources.queues.prepare(topicName(topic), encoded, options ?? {}),
     );
+  }
+
+  /**
+   * Returns the records of one key as a log of their own, in a topic with `key.index`. See docs/keys.md.
+   *
+   * ```ts
+   * const account = varve.key("accounts", "acct-7");
+   * const { records, version } = await account.read();
+   * await account.append({ value: withdrawal(records) }, { ifUnchanged: version });
+   * ```
+   */
+  key<T extends TopicRef>(topic: T, key: string | Uint8Array): KeyLog<T> {
+    return new KeyLog(this.#resources.keys, topic, key);
   }
 
   /** Creates a producer with its own settings, buffer and producer id. Closing the client closes it. */

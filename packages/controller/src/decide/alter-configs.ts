@@ -6,6 +6,7 @@ import type { TopicConfigKey } from "@varve/model";
 import { isManagedTopicKey, managedKeyProblem, throttledReplicasTable, topicConfigTable } from "@varve/model";
 import type { Decision } from "./decision.ts";
 import { findTopic, rejectMirrored } from "./find-topic.ts";
+import { checkKeyIndexOptIn, keyIndexOverrides } from "./key-index-config.ts";
 import { changedPartition, rulesFor } from "./partition-change.ts";
 import { checkTieredConfig } from "./tiered-config.ts";
 import { checkTopicConfig } from "./topic-config.ts";
@@ -28,7 +29,11 @@ export function alterConfigs(image: MetadataImage, change: ConfigChange): Decisi
       problems.push(`${JSON.stringify(key)} is not a topic configuration`);
   }
   const texts = checkTopicConfig(image, name, change.set, problems);
-  const records = configChanges(image, topic, texts, change.unset);
+  checkKeyIndexOptIn(topic, texts);
+  const kept = [...configTexts].filter(([key]) => !change.unset.includes(key));
+  const added = keyIndexOverrides(name, [...kept, ...texts]);
+  const unset = change.unset.filter((key) => !added.some(([other]) => other === key));
+  const records = configChanges(image, topic, [...texts, ...added], unset);
   return { records: change.validateOnly ? [] : records, response: undefined };
 }
 

@@ -24,7 +24,12 @@ export interface CreatePartitionsRequest {
  * INVALID_REPLICA_ASSIGNMENT; POLICY_VIOLATION.
  */
 export function createPartitions(image: MetadataImage, request: CreatePartitionsRequest): Decision<void> {
-  rejectMirrored(findTopic(image, { name: request.topicName }));
+  const topic = findTopic(image, { name: request.topicName });
+  rejectMirrored(topic);
+  if (topic.config["key.index"]) {
+    const problem = `${topic.name} has key.index, and cannot grow, since each key's history must stay in one partition`;
+    throw new ClusterError("POLICY_VIOLATION", `${problem}; copy it to a larger topic with \`varve replay\``);
+  }
   return addPartitions(image, request);
 }
 

@@ -14,6 +14,7 @@ import {
 } from "@varve/model";
 import { removedTopicsMax, requestTopicsMax, topicsMax } from "../limits.ts";
 import type { Decision } from "./decision.ts";
+import { keyIndexOverrides } from "./key-index-config.ts";
 import { checkAssignments } from "./manual-assignments.ts";
 import { checkPartitionCount, checkPartitionLimits, checkReplicationFactor, newPartitions } from "./new-partitions.ts";
 import { expectedCount, place, placementOrder, upCount } from "./placement.ts";
@@ -110,7 +111,8 @@ function createTopic(
     Math.min(effectiveSetting(image, file, "default.replication.factor"), expectedCount(image));
   if (assignments !== undefined) checkAssignments(image, name, assignments, partitionCount, replicationFactor);
   checkReplicationFactor(image, name, replicationFactor, up);
-  const config = checkTopicConfig(image, name, topic.config);
+  const given = checkTopicConfig(image, name, topic.config);
+  const config = [...given, ...keyIndexOverrides(name, given)];
   checkTieredConfig(image, name, undefined, config);
   if (image.topics.size + taken.names.size >= topicsMax) {
     throw new ClusterError("POLICY_VIOLATION", `${name}: the cluster has ${topicsMax} topics, which is the limit`);

@@ -3,6 +3,7 @@
 import type { Failure, Generation, NodeId, Offset, PartitionId, TopicConfig, TopicId } from "@varve/model";
 import type { JournalTuning } from "./journal-tuning.ts";
 import type { PartitionLog, WriteClass } from "./log.ts";
+import type { KeyIndexes } from "./log-keys.ts";
 import type { OffsetRange } from "./log-repair.ts";
 import type { ProducerUsage } from "./producer-usage.ts";
 
@@ -106,6 +107,7 @@ export interface LogStore {
   readonly syncStall: Failure | undefined;
   readonly commitTotals: CommitTotals;
   readonly producerUsage: ProducerUsage;
+  readonly keyIndexes: KeyIndexes;
   /** The serial number, from 1, of the oldest segment read in progress. It stays the same while that read hangs. */
   readonly oldestPendingRead?: number | undefined;
   /**

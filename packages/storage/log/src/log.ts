@@ -2,6 +2,7 @@
 // `durableEnd`, up to which it survives a power loss.
 
 import type { CorruptionError, Failure, Offset, PartitionId, ReadMemory, TopicConfig } from "@varve/model";
+import type { LogKeys } from "./log-keys.ts";
 import type { OffsetRange, RepairSource } from "./log-repair.ts";
 import type { LogTiering } from "./log-tiering.ts";
 import type { AbortedRange } from "./transactions/abort-list.ts";
@@ -187,6 +188,8 @@ export interface PartitionLog {
 
   /** The end of the largest known epoch ≤ `epoch`, if there is one (KIP-279). */
   endOfEpoch(epoch: number): EpochEnd | undefined;
+  /** The leader epoch in which an offset below the log end was written. Undefined below the log start. */
+  epochAt(offset: Offset): number | undefined;
 
   /** Copies of the state of the idempotent producers that have written here. Iterate synchronously. */
   producers(): Iterable<ProducerState>;
@@ -248,6 +251,8 @@ export interface PartitionLog {
   importWriteTimes(bytes: Uint8Array): readonly Offset[];
 
   readonly tiering: LogTiering;
+  /** Undefined unless the topic has `key.index`. */
+  readonly keys: LogKeys | undefined;
 
   readonly cleaning: CleaningProgress;
   /**

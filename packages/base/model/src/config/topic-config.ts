@@ -1,4 +1,4 @@
-// Topic settings: Kafka's keys and defaults, plus Varve's `durability` and `retention.strict`.
+// Topic settings: Kafka's keys and defaults, plus Varve's own, such as `durability` and `key.index`.
 
 import { inertTopicConfigTable, inertValueProblem } from "./inert-topic-config.ts";
 import { managedTopicConfigTable } from "./managed-topic-config.ts";
@@ -23,6 +23,13 @@ const coreTable = {
     default: "fsync",
     restart: false,
     about: "When a write is acknowledged: once the in-sync replicas have it on disk (fsync) or in memory (replicated).",
+  },
+  "key.index": {
+    type: "boolean",
+    default: false,
+    restart: false,
+    about:
+      "Index the records by key, for a key's history and conditional appends. Such a topic never grows, and its retention.ms defaults to -1.",
   },
   "max.message.bytes": {
     type: "bytes",

@@ -12,7 +12,7 @@ import {
 } from "@varve/coordinators";
 import { type TopicImage, topicByName } from "@varve/metadata";
 import { ClusterError, deadLetterHopsMax, failureOf, type PartitionId } from "@varve/model";
-import { BatchBuilder, decompressedBytesMax, type LogRecord } from "@varve/record";
+import { BatchBuilder, decompressedBytesMax, type LogRecord, partitionForKey } from "@varve/record";
 import { sleep, ThrottledLogger } from "@varve/runtime";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
 import { originPrefixOf } from "../reading/new-job-rules.ts";
@@ -137,11 +137,12 @@ export class DeadLetters {
     const sentTo = ({ target }: DeadJob) => (target?.topicHash === topicHash ? target.partition : undefined);
     const earlierPartition = sentTo(dead[0]!);
     const alike = dead.filter((job) => sentTo(job) === earlierPartition);
-    const { builder, offsets } = await this.#build(alike, topic);
+    const { builder, offsets, keyPartition } = await this.#build(alike, topic);
     if (offsets.length === 0) return;
     const batch = builder.sizeBytes <= bytesMax ? builder.finish() : this.#compress(builder, offsets[0]!, bytesMax);
     // A letter that was never sent tries the next partition after a failure, in case this one is offline.
-    const index = earlierPartition ?? (partition.id.partition + this.#triedPartitions++) % topic.partitions.size;
+    const index =
+      earlierPartition ?? keyPartition ?? (partition.id.partition + this.#triedPartitions++) % topic.partitions.size;
     const id = { topicId: topic.topicId, partition: index };
     const earlier = alike.filter(({ offset }) => offsets.includes(offset)).map(({ target }) => target?.searchFrom ?? 0);
     const searchFrom = earlierPartition === undefined ? await this.#chooseTarget(id, offsets) : Math.min(...earlier);
@@ -172,9 +173,13 @@ export class DeadLetters {
 
   /**
    * Builds a batch of dead letters. It leaves out the jobs that would go round a loop of dead-letter topics again.
+   * For a topic with a key index, all its keys belong in one partition, `keyPartition`.
    * @throws {ClusterError} INVALID_CONFIG if there are no others.
    */
-  async #build(dead: readonly DeadJob[], topic: TopicImage): Promise<{ builder: BatchBuilder; offsets: number[] }> {
+  async #build(
+    dead: readonly DeadJob[],
+    topic: TopicImage,
+  ): Promise<{ builder: BatchBuilder; offsets: number[]; keyPartition?: number | undefined }> {
     const { clock, compression } = this.#context.broker;
     const { groupId: group, partition, signal } = this.#place;
     const builder = new BatchBuilder(
@@ -183,12 +188,18 @@ export class DeadLetters {
     );
     const offsets: number[] = [];
     let nextQueues: readonly string[] | undefined;
+    let keyPartition: number | undefined;
     for (const job of dead) {
       const record = await this.#recordOf(job.offset);
       if (record === undefined) continue;
       if (hopsOf(record.headers) >= deadLetterHopsMax) {
         nextQueues ??= await groupsOn(this.#context, topic.topicId, signal);
         if (nextQueues.length > 0) continue;
+      }
+      if (topic.config["key.index"] && record.key !== null) {
+        const own = partitionForKey(record.key, topic.partitions.size);
+        keyPartition ??= own;
+        if (own !== keyPartition) continue;
       }
       const origin = { topic: partition.topicName, partition: partition.id.partition, group };
       const headers = deadLetterHeaders(record, {
@@ -201,7 +212,7 @@ export class DeadLetters {
       if (this.#append(builder, clock.wallMs(), record, headers)) offsets.push(job.offset);
       else break;
     }
-    if (offsets.length > 0 || !nextQueues?.length) return { builder, offsets };
+    if (offsets.length > 0 || !nextQueues?.length) return { builder, offsets, keyPartition };
     const problem = `a job has been through ${deadLetterHopsMax} dead-letter topics, and a queue reads ${topic.name} too`;
     throw new ClusterError("INVALID_CONFIG", `${problem}; set a dead-letter topic that no queue reads`);
   }

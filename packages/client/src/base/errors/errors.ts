@@ -73,6 +73,23 @@ export interface DeliveryErrorFields {
   readonly cause?: unknown;
 }
 
+/** A conditional append stored nothing, because its key has changed since the version that it names. */
+export class ConflictError extends Error {
+  static {
+    brandClass(ConflictError, "ConflictError");
+  }
+
+  override readonly name = "ConflictError";
+  readonly topic: string;
+  readonly key: Uint8Array;
+
+  constructor(topic: string, key: Uint8Array) {
+    super(`${topic}: the key has changed since the version in ifUnchanged; read it again, and repeat the decision`);
+    this.topic = topic;
+    this.key = key;
+  }
+}
+
 /** An admin request failed as a whole. Per-topic failures are returned as outcomes instead. */
 export class ChangeError extends ClusterError {
   static {

@@ -28,6 +28,7 @@ export type Connection = Pick<
   | "transactions"
   | "queues"
   | "jobs"
+  | "keys"
   | "schedules"
   | "security"
   | "connections"

@@ -26,6 +26,8 @@ export interface LeaderCall<Item extends TopicPartition, Entry, Value> {
   readonly uploadMs?: number;
   /** Whether the first error is final, even if a retry could succeed. */
   readonly failsFast?: boolean | undefined;
+  /** Whether the leader may hold the request for long, which must not look like a stalled connection. */
+  readonly isPoll?: boolean;
   readonly entryOf: (item: Item, id: PartitionId, leaderEpoch: number) => Entry;
   /**
    * Sends one request to a partition leader, with the entries for the partitions that it leads. It is retried, so
@@ -144,7 +146,7 @@ async function callOne<Item extends TopicPartition, Entry, Value>(
     if (address === undefined)
       throw new ClusterError("LEADER_NOT_AVAILABLE", `the address of broker ${leader} is unknown`);
     const outcomes = await whileLeaderUnchanged(context, routed, signal, (within) =>
-      brokers.call(address, (connection) => operation.call(connection, entries, within)),
+      brokers[operation.isPoll ? "poll" : "call"](address, (connection) => operation.call(connection, entries, within)),
     );
     outcomes.forEach((outcome, at) => {
       const { item } = routed[at]!;

@@ -7,6 +7,7 @@ import {
   type Compression,
   codecs,
   isInTimeRange,
+  isSameList,
   type Offset,
   queueHeaders,
   type TimeRange,
@@ -57,6 +58,8 @@ export interface ConsumedBatchFields {
   readonly nextOffset: Offset;
   /** Records outside this time range are skipped. */
   readonly timeRange?: TimeRange | undefined;
+  /** Records with another key are skipped. */
+  readonly key?: Uint8Array | undefined;
   readonly highWatermark: Offset;
   readonly logStart: Offset;
   /** The fetched record batches, back to back. Each is complete and has a verified checksum. */
@@ -106,7 +109,7 @@ export class ConsumedBatch implements Iterable<ConsumerRecord> {
 
   /**
    * The encoded record batches, back to back, without transaction markers and without the aborted batches that
-   * this consumer hides. They may hold records outside `from` and `nextOffset` or the consumer's time range, and
+   * this consumer hides. They may hold records outside `from` and `nextOffset` or the consumer's time range or key, and
    * others that iteration would skip: requeued dead letters, and what a repair does not repeat.
    */
   get bytes(): Uint8Array {
@@ -280,7 +283,7 @@ class RecordCursor {
   }
 
   next(): boolean {
-    const { from, nextOffset, repair, timeRange } = this.#fields;
+    const { from, nextOffset, repair, timeRange, key } = this.#fields;
     for (;;) {
       try {
         if (!this.#isOpen && !this.#open()) return false;
@@ -289,6 +292,8 @@ class RecordCursor {
           this.#first = offset + 1;
           if (repair?.skips(offset, offset + 1, this.leaderEpoch!)) continue;
           if (offset < from || offset >= nextOffset || !isInTimeRange(timeRange, this.reader.timestamp)) continue;
+          if (key !== undefined && (this.reader.keyLength !== key.length || !isSameList(this.reader.key!, key)))
+            continue;
           if (this.reader.headerCount < 2 || !this.#isSkipped()) return true;
         }
       } catch (error) {

@@ -54,6 +54,8 @@ export interface ConsumerOptions {
   readonly partitionMaxBytes?: number | undefined;
   /** Limit on fetched but unconsumed bytes per broker. The last response may exceed it. Default 8 MiB. */
   readonly prefetchBytes?: number | undefined;
+  /** Delivers only this key's records. A topic's key index then spares it the other batches. @internal */
+  readonly key?: Uint8Array | undefined;
   /** Whether a consumer without a group also gets the copies that redrives wrote for groups and queues. @internal */
   readonly includeRedriven?: boolean | undefined;
 }

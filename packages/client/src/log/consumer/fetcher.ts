@@ -39,6 +39,8 @@ const standingRequestsMax = 8;
 export interface FetcherOwner extends OutcomeOwner {
   readonly positions: readonly PartitionPosition[];
   readonly isolation: Isolation;
+  /** The hash of the only key that the consumer delivers, if there is one. */
+  readonly keyHash?: number | undefined;
 }
 
 /** A fetch request that may still be waiting at its broker. */
@@ -246,7 +248,10 @@ export class Fetcher {
     const { leaderEpoch } = partition;
     const from = position.isValidatedIn(leaderEpoch) ? position.fetchFrom : position.lastFetched!.offset;
     const id = { topicId: topic.topicId, partition: position.partition };
-    const entry: FetchEntry = { id, from, maxBytes: this.#settings.partitionMaxBytes, leaderEpoch };
+    const whole: FetchEntry = { id, from, maxBytes: this.#settings.partitionMaxBytes, leaderEpoch };
+    const { keyHash } = this.#owner;
+    // A check for truncation needs the batch at its offset.
+    const entry = keyHash === undefined || from < position.fetchFrom ? whole : { ...whole, keyHash };
     const isLeaderOnly = this.#replicas.isLeaderOnly(position, nowMs);
     return { address, requested: { position, entry: isLeaderOnly ? { ...entry, isLeaderOnly } : entry } };
   }

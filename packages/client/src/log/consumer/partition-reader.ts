@@ -2,6 +2,7 @@
 
 import type { AbortedTransaction, Isolation } from "@varve/api";
 import { ClusterError, type Offset, timeRangeOf } from "@varve/model";
+import { keyHashOf } from "@varve/record";
 import { Backoff, turn } from "@varve/runtime";
 import { isAccessError } from "@varve/transport-grpc";
 import { DamagedRecordsError } from "../../base/errors/errors.ts";
@@ -98,7 +99,8 @@ export class PartitionReader implements BatchSource {
     this.#isolation = isolationOf(options);
     this.#onClosed = onClosed;
     const settings = withDefaults(consumerBounds, options);
-    const batchBytesMax = Math.min(settings.maxBytes, settings.partitionMaxBytes);
+    // The fetches of one key may skip the marker that ends an aborted transaction, so they are not merged.
+    const batchBytesMax = options.key === undefined ? Math.min(settings.maxBytes, settings.partitionMaxBytes) : 0;
     this.#queue = new DeliveryQueue(batchBytesMax, () => this.#fetcher.schedule());
     this.#group = "reset" in what ? what : undefined;
     const items = "reset" in what ? undefined : resolveAssignments(context, what);
@@ -126,6 +128,7 @@ export class PartitionReader implements BatchSource {
     this.#fetcher = new Fetcher(context, settings, this.#backoff, {
       positions: this.positions,
       isolation: this.#isolation,
+      keyHash: options.key && keyHashOf(options.key),
       firstHeld: (position, batches, aborted) =>
         this.#gate.firstHeld(position, batches.nextOffset, () => this.#batchOf(position, batches, aborted, () => {})),
       fetched: (position, batches, held, aborted) => this.#fetched(position, batches, held, aborted),
@@ -354,6 +357,7 @@ export class PartitionReader implements BatchSource {
       bytes: batches.bytes,
       aborted,
       timeRange,
+      key: this.#options.key,
       skipRedrivenIn: this.#options.includeRedriven ? undefined : topicId && { groupId: this.#group?.groupId, topicId },
       repair: repair && fetchFrom < repair.until ? repair : undefined,
       compression: this.#context.ports.compression,

@@ -33,7 +33,7 @@ export type RebalanceCallback = (partitions: readonly TopicPartition[], member: 
  * The options of a consumer group's member. The ranges of the numeric options are in `groupBounds`
  * and `consumerBounds`.
  */
-export interface GroupOptions extends Omit<ConsumerOptions, "partitions" | "includeRedriven"> {
+export interface GroupOptions extends Omit<ConsumerOptions, "partitions" | "includeRedriven" | "key"> {
   /** The consumer group's id. Members with the same id share the partitions. */
   readonly group: string;
   /** Where to start in partitions without a committed offset. Default "latest", the end at the time of the call. */

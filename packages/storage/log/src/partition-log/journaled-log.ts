@@ -14,6 +14,7 @@ import type { PassResources, PassResult } from "../compaction/pass.ts";
 import { isCompacted } from "../compaction/plan.ts";
 import { Pins } from "../io/pins.ts";
 import { JournalPartition } from "../journal/journal-partition.ts";
+import type { KeyIndex } from "../keys/key-index.ts";
 import type {
   AppendResult,
   CleaningProgress,
@@ -44,6 +45,7 @@ export class JournaledLog implements PartitionLog {
   readonly id: PartitionId;
   readonly partition: JournalPartition;
   readonly segments: SegmentedLog;
+  keys: KeyIndex | undefined;
   readonly #options: JournaledLogOptions;
   #config: TopicConfig;
   #highWatermark = 0 as Offset;
@@ -57,6 +59,8 @@ export class JournaledLog implements PartitionLog {
   readonly #reads: PendingReads;
   readonly #appender: LogAppender;
   #tiering: LogTiering | undefined;
+  /** Settles once the key indexes that this log has had are closed. */
+  #keysClosed: Promise<unknown> | undefined;
 
   constructor({ id, segments, config, recoveryPoint, start }: OpenedLog, options: JournaledLogOptions) {
     this.id = id;
@@ -73,6 +77,7 @@ export class JournaledLog implements PartitionLog {
     this.#truncator = new Truncator(options.journal, this.partition, () => {
       // A reset can move the log end below the high watermark.
       this.#highWatermark = Math.min(this.#highWatermark, segments.logEnd) as Offset;
+      this.keys?.truncated();
     });
     this.#changes = new LogChanges(id, options, this.#truncator);
     this.#roller = new SegmentRoller(segments, options.journal, this.partition, this.#changes);
@@ -91,8 +96,12 @@ export class JournaledLog implements PartitionLog {
       pins: this.#pins,
       truncator: this.#truncator,
       repairFreeBytesMin: options.repairFreeBytesMin,
-      onCompacted: () => this.#listener?.(),
+      onCompacted: () => {
+        this.keys?.tidy();
+        this.#listener?.();
+      },
     });
+    this.#configureKeys(config["key.index"]);
   }
 
   get logStart(): Offset {
@@ -157,7 +166,9 @@ export class JournaledLog implements PartitionLog {
   }
 
   appendAsLeader(batch: Uint8Array, leaderEpoch: number, nowMs: number, writeClass: WriteClass = "user"): AppendResult {
-    return this.#appender.appendAsLeader(batch, leaderEpoch, nowMs, writeClass);
+    const result = this.#appender.appendAsLeader(batch, leaderEpoch, nowMs, writeClass);
+    if (result.kind === "appended") this.keys?.appended(batch, result.baseOffset);
+    return result;
   }
 
   isNewBatch(batch: Uint8Array): boolean {
@@ -165,7 +176,9 @@ export class JournaledLog implements PartitionLog {
   }
 
   appendAsFollower(received: Uint8Array, writeClass: WriteClass = "user"): void {
+    const formerEnd = this.logEnd;
     this.#appender.appendAsFollower(received, writeClass);
+    this.keys?.appended(received, formerEnd);
   }
 
   read(from: Offset, bytesMax: number, below: Offset, memory?: ReadMemory): ReadResult | Promise<ReadResult> {
@@ -217,6 +230,10 @@ export class JournaledLog implements PartitionLog {
 
   endOfEpoch(epoch: number): EpochEnd | undefined {
     return this.segments.endOfEpoch(epoch);
+  }
+
+  epochAt(offset: Offset): number | undefined {
+    return this.segments.epochAt(offset);
   }
 
   truncateTo(end: Offset, leaderEpoch: number): Promise<void> {
@@ -314,6 +331,7 @@ export class JournaledLog implements PartitionLog {
     this.#config = config;
     this.#appender.config = config;
     this.segments.configure(config);
+    this.#configureKeys(config["key.index"]);
     const isJournaled = config.durability === "fsync";
     if (isJournaled === this.partition.isJournaled) return;
     await this.#changes.exclusive(async () => {
@@ -326,6 +344,7 @@ export class JournaledLog implements PartitionLog {
 
   /** Deletes old segments by age and size. @returns how many. */
   retain(nowMs: number, gate?: ExpiryGate): Promise<number> {
+    this.keys?.tidy();
     // The leader of a tiered partition asks the gate itself, about the remote segments.
     return this.#retention.retain(nowMs, this.#config["remote.storage.enable"] ? undefined : gate);
   }
@@ -360,6 +379,7 @@ export class JournaledLog implements PartitionLog {
   /** Makes all further appends and reads fail with `failure`. */
   takeOffline(failure: Failure): void {
     this.#changes.offline = failure;
+    void this.#closeKeys();
   }
 
   /** Cleans up after a transient disk error and, if that succeeds, accepts appends again. */
@@ -374,19 +394,24 @@ export class JournaledLog implements PartitionLog {
   }
 
   /** Waits for queued changes, then takes the log offline. */
-  quiesce(): Promise<void> {
-    return this.#changes.exclusive(async () => {
-      if (this.#changes.blockedBy !== undefined) await this.segments.truncate(this.segments.logEnd);
-      this.#changes.offline = {
-        code: "BROKER_NOT_AVAILABLE",
-        message: `${partitionKey(this.id)}: the broker is shutting down`,
-      };
-    });
+  async quiesce(): Promise<void> {
+    try {
+      await this.#changes.exclusive(async () => {
+        if (this.#changes.blockedBy !== undefined) await this.segments.truncate(this.segments.logEnd);
+        this.#changes.offline = {
+          code: "BROKER_NOT_AVAILABLE",
+          message: `${partitionKey(this.id)}: the broker is shutting down`,
+        };
+      });
+    } finally {
+      await this.#closeKeys();
+    }
   }
 
   /** Syncs and closes the segments. Call `quiesce` first. */
   async close(): Promise<void> {
     this.#appender.close();
+    await this.#closeKeys();
     await this.#pins.released();
     await this.segments.close();
   }
@@ -403,6 +428,7 @@ export class JournaledLog implements PartitionLog {
         message: `${partitionKey(this.id)}: the partition was deleted`,
       };
       this.#listener?.();
+      await this.#closeKeys();
       await this.#pins.released();
       await markIncomplete();
       await this.segments.drop();
@@ -412,6 +438,18 @@ export class JournaledLog implements PartitionLog {
         ? this.#changes.withBothLocksHeld(remove)
         : this.#changes.handleDiskErrors(remove),
     );
+  }
+
+  #configureKeys(isIndexed: boolean): void {
+    if (!isIndexed) return void this.#closeKeys(true);
+    const settledEnd = () => Math.min(this.#highWatermark, this.durableEnd);
+    if (this.offline === undefined) this.keys ??= this.#options.keyIndexes.open(this, settledEnd, this.#keysClosed);
+  }
+
+  #closeKeys(deletesFiles?: boolean): Promise<unknown> | undefined {
+    if (this.keys !== undefined) this.#keysClosed = this.#options.keyIndexes.close(this.keys, deletesFiles);
+    this.keys = undefined;
+    return this.#keysClosed;
   }
 
   #rejectStalled(from: Offset): Promise<never> | undefined {

@@ -4,6 +4,7 @@ import type { Compression, Failure, Offset, PartitionId, TopicConfig } from "@va
 import type { Clock, DiskError } from "@varve/runtime";
 import type { RecoveryPoint } from "../journal/frame.ts";
 import type { Journal } from "../journal/journal.ts";
+import type { StoreIndexes } from "../keys/store-indexes.ts";
 import type { WriteClass } from "../log.ts";
 import type { SegmentedLog } from "../segmented-log/segmented-log.ts";
 
@@ -21,6 +22,7 @@ export interface JournaledLogOptions {
   readonly journal: Journal;
   readonly clock: Clock;
   readonly compression: Compression;
+  readonly keyIndexes: StoreIndexes;
   /** Disk space that a repair must leave free. */
   readonly repairFreeBytesMin: number;
   /** Returns why the store is rejecting appends of this class, if it is. */

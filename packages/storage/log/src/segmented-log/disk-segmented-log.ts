@@ -206,6 +206,10 @@ class DiskSegmentedLog implements SegmentedLog {
     this.#state.producers.transactions.noteHighWatermark(highWatermark);
   }
 
+  epochAt(offset: Offset): number | undefined {
+    return offset < this.logStart ? undefined : this.#state.epochs.at(offset);
+  }
+
   endOfEpoch(epoch: number): EpochEnd | undefined {
     return this.#state.epochs.endOf(epoch, this.#state.active.end);
   }

@@ -117,6 +117,7 @@ export interface SegmentedLog {
   findByTime(timestampMs: number, below: Offset, from?: Offset): Promise<ReadResult | undefined>;
   /** The end of the largest known leader epoch ≤ `epoch`, if there is one (KIP-279). */
   endOfEpoch(epoch: number): EpochEnd | undefined;
+  epochAt(offset: Offset): number | undefined;
   /** Copies of the state of the idempotent producers that have written here. Iterate synchronously. */
   producers(): Iterable<ProducerState>;
   producer(id: number): ProducerState | undefined;

@@ -17,6 +17,7 @@ import { markDirectoryIncomplete } from "../directory/partition-directory.ts";
 import { isTransient } from "../io/disk-errors.ts";
 import { Journal } from "../journal/journal.ts";
 import { defaultTuning } from "../journal-tuning.ts";
+import { StoreIndexes } from "../keys/store-indexes.ts";
 import type { PartitionLog, WriteClass } from "../log.ts";
 import type { OffsetRange } from "../log-repair.ts";
 import type { CompactionGate, ExpiryGate, LogStore, LogStoreIdentity } from "../log-store.ts";
@@ -40,6 +41,7 @@ const dropRetryMs = 1_000;
 export class JournaledLogStore implements LogStore {
   readonly identity: LogStoreIdentity;
   readonly startedClean: boolean;
+  readonly keyIndexes: StoreIndexes;
   #mayLackUnsynced: boolean;
   readonly #opened: OpenedDirectory;
   readonly #logs = new Map<string, JournaledLog>();
@@ -96,8 +98,11 @@ export class JournaledLogStore implements LogStore {
       isStoreOpen: () => this.#state === "open",
       onFailure,
     });
+    const hasSpace = () => this.#space.rejection === undefined;
+    this.keyIndexes = new StoreIndexes({ ...ports, files: opened.context.files, hasSpace });
     this.#logOptions = {
       journal,
+      keyIndexes: this.keyIndexes,
       clock: ports.clock,
       compression: ports.compression,
       // As for compaction, half of the reserve is available.

@@ -7,6 +7,7 @@ import type {
   GroupApi,
   JobApi,
   JobSubscription,
+  KeyApi,
   QueueApi,
   ScheduleApi,
   SchemaServiceApi,
@@ -26,6 +27,7 @@ import { connectionOperations } from "../operations/connections.ts";
 import { exchangeOperations } from "../operations/exchanges.ts";
 import { groupOperations } from "../operations/groups.ts";
 import { jobOperations } from "../operations/jobs.ts";
+import { keyOperations } from "../operations/keys.ts";
 import { queueOperations } from "../operations/queues.ts";
 import { scheduleOperations } from "../operations/schedules.ts";
 import { schemaOperations } from "../operations/schemas.ts";
@@ -71,6 +73,8 @@ export interface GrpcCaller {
    * `maxWaitMs`.
    */
   readonly jobs: JobApi;
+  /** The API for single keys, whose calls reject as those of `admin` do. Their timeouts start after `maxWaitMs`. */
+  readonly keys: KeyApi;
   /** The API for schedules, whose calls reject as those of `admin` do. */
   readonly schedules: ScheduleApi;
   /** The API for users, ACLs and quotas, whose calls reject as those of `admin` do. */
@@ -126,6 +130,7 @@ export function grpcCaller(options: GrpcCallerOptions): GrpcCaller {
     queues,
     subscribe: (ended) => new SubscriptionCall(connection, ended),
     jobs: callerOf(jobOperations, call),
+    keys: callerOf(keyOperations, call),
     schedules: callerOf(scheduleOperations, call),
     security: callerOf(securityOperations, call),
     connections: callerOf(connectionOperations, call),

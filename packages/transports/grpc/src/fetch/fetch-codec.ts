@@ -68,7 +68,15 @@ const requestTag = {
   standing: 96,
   stop: 104,
 } as const;
-const entryTag = { topicId: 10, partition: 16, from: 24, maxBytes: 32, leaderEpoch: 40, leaderOnly: 48 } as const;
+const entryTag = {
+  topicId: 10,
+  partition: 16,
+  from: 24,
+  maxBytes: 32,
+  leaderEpoch: 40,
+  leaderOnly: 48,
+  keyHash: 56,
+} as const;
 const responseTag = { correlation: 8, results: 18, continues: 96 } as const;
 
 /**
@@ -174,6 +182,7 @@ function decodeEntry(reader: WireReader, topicIds: TopicIds): FetchEntry {
   let maxBytes = 0;
   let leaderEpoch: number | undefined;
   let isLeaderOnly = false;
+  let keyHash: number | undefined;
   while (reader.more) {
     const tag = reader.tag();
     switch (tag) {
@@ -195,12 +204,16 @@ function decodeEntry(reader: WireReader, topicIds: TopicIds): FetchEntry {
       case entryTag.leaderOnly:
         isLeaderOnly = reader.uint64() !== 0;
         break;
+      case entryTag.keyHash:
+        keyHash = reader.uint32();
+        break;
       default:
         reader.skip(tag);
     }
   }
   const entry = { id: { topicId: topicId ?? invalidTopicId, partition }, from: from as Offset, maxBytes, leaderEpoch };
-  return isLeaderOnly ? { ...entry, isLeaderOnly } : entry;
+  const keyed = keyHash === undefined ? entry : { ...entry, keyHash };
+  return isLeaderOnly ? { ...keyed, isLeaderOnly } : keyed;
 }
 
 /** Encodes a fetch request. One without entries gets no response. */
@@ -224,6 +237,8 @@ export function encodeFetchRequest(
     writer.uint32(entryTag.maxBytes, entry.maxBytes);
     if (entry.leaderEpoch !== undefined) writer.int64(entryTag.leaderEpoch, entry.leaderEpoch);
     if (entry.isLeaderOnly) writer.uint32(entryTag.leaderOnly, 1);
+    // A hash of 0 is left out, which costs its reader only the speed.
+    if (entry.keyHash) writer.uint32(entryTag.keyHash, entry.keyHash);
     writer.leave(start);
   }
   if (creditBytes > 0) writer.int64(requestTag.creditBytes, creditBytes);

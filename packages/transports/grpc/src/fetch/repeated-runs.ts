@@ -30,6 +30,7 @@ export const repeatableEntries: Repeatable<FetchEntry> = {
     kept.from === entry.from &&
     kept.maxBytes === entry.maxBytes &&
     kept.leaderEpoch === entry.leaderEpoch &&
+    kept.keyHash === entry.keyHash &&
     kept.isLeaderOnly === entry.isLeaderOnly,
 };
 

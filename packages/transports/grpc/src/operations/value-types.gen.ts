@@ -101,6 +101,11 @@ export interface JobService {
   readonly locateDeadLetters: Rpc<ValueCodec<LocateDeadLettersRequestInput, LocateDeadLettersRequest, "keys">, ValueCodec<LocateDeadLettersResponseInput, LocateDeadLettersResponse, "ranges">>;
 }
 
+export interface KeyService {
+  readonly readKeys: Rpc<ValueCodec<ReadKeysRequestInput, ReadKeysRequest, "entries">, ValueCodec<ReadKeysResponseInput, ReadKeysResponse, "records" | "results">>;
+  readonly appendKeys: Rpc<ValueCodec<AppendKeysRequestInput, AppendKeysRequest, "entries">, ValueCodec<AppendKeysResponseInput, AppendKeysResponse, "results">>;
+}
+
 export interface JobCoordinationService {
   readonly claimJobs: Rpc<ValueCodec<ClaimJobsRequestInput, ClaimJobsRequest, "claims">, ValueCodec<ClaimJobsResponseInput, ClaimJobsResponse, "duplicates">>;
   readonly describeJob: Rpc<ValueCodec<DescribeJobRequestInput, DescribeJobRequest, never>, ValueCodec<DescribeJobResponseInput, DescribeJobResponse, never>>;
@@ -3195,6 +3200,114 @@ export type LocateDeadLettersRequestInput = {
   readonly id: PartitionId;
   readonly keys?: readonly string[] | undefined;
   readonly fromOffset?: number | undefined;
+};
+
+export type KeyRecord = {
+  readonly offset: Offset;
+  readonly leaderEpoch: number;
+  readonly timestampMs: number;
+  readonly content: Uint8Array;
+};
+export type KeyRecordInput = {
+  readonly offset?: number | undefined;
+  readonly leaderEpoch?: number | undefined;
+  readonly timestampMs?: number | undefined;
+  readonly content?: Uint8Array | undefined;
+};
+
+export type KeyPosition = {
+  readonly offset: Offset;
+  readonly epoch: number;
+};
+export type KeyPositionInput = {
+  readonly offset?: number | undefined;
+  readonly epoch?: number | undefined;
+};
+
+export type KeyPage = api.Outcome<{
+  readonly records: readonly KeyRecord[];
+  readonly next: KeyPosition | undefined;
+  readonly more: boolean;
+}>;
+export type KeyPageInput = api.Outcome<{
+  readonly records?: readonly KeyRecordInput[] | undefined;
+  readonly next?: KeyPositionInput | undefined;
+  readonly more?: boolean | undefined;
+}>;
+
+export type ReadKeysResponse = {
+  readonly results: readonly KeyPage[];
+};
+export type ReadKeysResponseInput = {
+  readonly results?: readonly KeyPageInput[] | undefined;
+};
+
+export type KeyRead = {
+  readonly key: Uint8Array;
+  readonly after: KeyPosition | undefined;
+  readonly limit: number;
+  readonly isLatest: boolean;
+  readonly follows: boolean;
+};
+export type KeyReadInput = {
+  readonly key?: Uint8Array | undefined;
+  readonly after?: KeyPositionInput | undefined;
+  readonly limit?: number | undefined;
+  readonly isLatest?: boolean | undefined;
+  readonly follows?: boolean | undefined;
+};
+
+export type ReadKeysRequest = {
+  readonly id: PartitionId;
+  readonly leaderEpoch: number | undefined;
+  readonly maxWaitMs: number;
+  readonly entries: readonly KeyRead[];
+};
+export type ReadKeysRequestInput = {
+  readonly id: PartitionId;
+  readonly leaderEpoch?: number | undefined;
+  readonly maxWaitMs?: number | undefined;
+  readonly entries?: readonly KeyReadInput[] | undefined;
+};
+
+export type KeyAppendResult = api.Outcome<{
+  readonly next: KeyPosition | undefined;
+  readonly isUncertain: boolean;
+}>;
+export type KeyAppendResultInput = api.Outcome<{
+  readonly next?: KeyPositionInput | undefined;
+  readonly isUncertain?: boolean | undefined;
+}>;
+
+export type AppendKeysResponse = {
+  readonly results: readonly KeyAppendResult[];
+};
+export type AppendKeysResponseInput = {
+  readonly results?: readonly KeyAppendResultInput[] | undefined;
+};
+
+export type KeyAppend = {
+  readonly batch: Uint8Array;
+  readonly after: KeyPosition | undefined;
+  readonly isUnconditional: boolean;
+};
+export type KeyAppendInput = {
+  readonly batch?: Uint8Array | undefined;
+  readonly after?: KeyPositionInput | undefined;
+  readonly isUnconditional?: boolean | undefined;
+};
+
+export type AppendKeysRequest = {
+  readonly id: PartitionId;
+  readonly leaderEpoch: number | undefined;
+  readonly maxWaitMs: number;
+  readonly entries: readonly KeyAppend[];
+};
+export type AppendKeysRequestInput = {
+  readonly id: PartitionId;
+  readonly leaderEpoch?: number | undefined;
+  readonly maxWaitMs?: number | undefined;
+  readonly entries?: readonly KeyAppendInput[] | undefined;
 };
 
 export type ClaimJobsResponse = {

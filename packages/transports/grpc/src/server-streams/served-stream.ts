@@ -6,6 +6,7 @@ import type {
   ConnectionApi,
   GroupApi,
   JobApi,
+  KeyApi,
   QueueApi,
   ScheduleApi,
   SecurityApi,
@@ -30,7 +31,7 @@ export interface ServedStream extends StreamEvents {
 
 /** The APIs that a logged-in gRPC client can call. The methods of a missing one fail with UNIMPLEMENTED. */
 export interface GrpcServices {
-  readonly api: ClusterApi;
+  readonly api: ClusterApi & KeyApi;
   readonly groups?: GroupApi | undefined;
   readonly transactions?: TransactionApi | undefined;
   readonly queues?: (QueueApi & JobApi & Pick<BrokerQueueApi, "subscribe">) | undefined;

@@ -7,6 +7,7 @@ export type ServedMethod =
   | "produce"
   | "fetch"
   | "admin"
+  | "keys"
   | "groups"
   | "heartbeat"
   | "transactions"

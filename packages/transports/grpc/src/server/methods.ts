@@ -13,6 +13,7 @@ import { connectionOperations } from "../operations/connections.ts";
 import { exchangeOperations } from "../operations/exchanges.ts";
 import { groupOperations } from "../operations/groups.ts";
 import { jobOperations } from "../operations/jobs.ts";
+import { keyOperations } from "../operations/keys.ts";
 import { queueOperations } from "../operations/queues.ts";
 import { scheduleOperations } from "../operations/schedules.ts";
 import { schemaOperations } from "../operations/schemas.ts";
@@ -26,6 +27,7 @@ import { SubscriptionStream } from "../queues/subscription-stream.ts";
 import { UnaryCall } from "../server-streams/serve-unary.ts";
 import type { GrpcSession, ServedContext, ServedStream } from "../server-streams/served-stream.ts";
 import type { ServedMethod } from "../server-streams/transport-metrics.ts";
+import { meteredKeys } from "./metered-keys.ts";
 
 /** Creates the handler of one method's stream. Returns undefined if the session lacks the method's service. */
 type Route = (
@@ -53,6 +55,7 @@ function routeTable(): ReadonlyMap<string, Route> {
         groups && new HeartbeatStream(stream, context, onClosed, groups),
     ],
     ...unaryRoutes(adminOperations, "admin", ({ services }) => services.api),
+    ...unaryRoutes(keyOperations, "keys", (session, _, context) => meteredKeys(session, context)),
     ...unaryRoutes(groupOperations, "groups", ({ services }) => services.groups),
     ...unaryRoutes(transactionOperations, "transactions", ({ services }) => services.transactions),
     [
@@ -89,7 +92,7 @@ export function sessionMethods(): readonly string[] {
 /** The paths of the methods that receive batches, and so need a large flow control window. */
 export function uploadMethods(): readonly string[] {
   const unary = Object.values<Operation>(adminOperations).filter(({ bulk }) => bulk?.in === "request");
-  return [produceMethod, ...unary.map(({ path }) => path)];
+  return [produceMethod, keyOperations.appendKeys.path, ...unary.map(({ path }) => path)];
 }
 
 export function isDataMethod(method: string): boolean {
@@ -122,12 +125,16 @@ function withClientHost(
 function unaryRoutes<Name extends string>(
   operations: Readonly<Record<Name, Operation>>,
   label: ServedMethod,
-  apiOf: (session: GrpcSession, stream: IncomingStream) => NoInfer<Record<Name, unknown>> | undefined,
+  apiOf: (
+    session: GrpcSession,
+    stream: IncomingStream,
+    context: ServedContext,
+  ) => NoInfer<Record<Name, unknown>> | undefined,
 ): readonly (readonly [string, Route])[] {
   return Object.values<Operation>(operations).map((operation) => [
     operation.path,
     (stream, context, session, onClosed) => {
-      const api = apiOf(session, stream);
+      const api = apiOf(session, stream, context);
       if (api === undefined) return undefined;
       const limits = operation.large === "request" ? { ...context, callBytesMax: messageBytesMax } : context;
       const call = new UnaryCall(stream, limits, onClosed, label, async (bytes, signal) =>

@@ -91,6 +91,19 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
       }),
     listOffsets: (entries, signal) =>
       runAllowed(entries, onPartition("describe"), (allowed) => api.listOffsets(allowed.map(withAllowedScan), signal)),
+    async readKeys(request, signal) {
+      await topics.learn([request.id], signal);
+      throwIfFailed(topics.check("read", request.id));
+      const pages = await api.readKeys(request, signal);
+      // The permission may have been revoked during a long poll.
+      throwIfFailed(topics.check("read", request.id));
+      return pages;
+    },
+    async appendKeys(request, signal) {
+      await topics.learn([request.id], signal);
+      throwIfFailed(topics.check("write", request.id));
+      return api.appendKeys(request, signal);
+    },
     endOfEpoch(lookup) {
       const failure = topics.check("describe", lookup.id);
       return failure === undefined ? api.endOfEpoch(lookup) : { kind: "failed", failure };

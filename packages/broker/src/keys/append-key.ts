@@ -1,0 +1,110 @@
+// Appends a batch of one key, if the key has no record from a position on.
+//
+// The index covers the uncommitted records too. The check that decides runs in the same turn as the append, on the
+// entries in memory. Whatever it cannot rule out is first looked up in the log.
+
+import type { KeyAppend, KeyAppendResult } from "@varve/api";
+import { ClusterError, errorOf, type Failure, isSameList, type Offset } from "@varve/model";
+import {
+  attributesOf,
+  baseSequenceOf,
+  baseTimestampOf,
+  codecOf,
+  keyHashOf,
+  lastOffsetDeltaOf,
+  lastOffsetOf,
+  producerEpochOf,
+  producerIdOf,
+  RecordReader,
+} from "@varve/record";
+import { produce } from "../handlers/produce.ts";
+import type { KeyCall } from "./key-call.ts";
+import { KeySearch } from "./key-search.ts";
+
+/** How long an append waits for its own commit, or for that of the record that it has lost to. */
+const commitMsMax = 30_000;
+const overtaken: Failure = { code: "OFFSET_NOT_AVAILABLE", message: "the key was written while its append waited" };
+
+/** @throws {ClusterError} @throws {DiskError} */
+export async function appendKey(call: KeyCall, { batch, after, isUnconditional }: KeyAppend): Promise<KeyAppendResult> {
+  const { context, partition, leadership, index } = call;
+  const { log, id } = partition;
+  const key = keyOf(call, batch);
+  const hash = keyHashOf(key);
+  // A compaction may have removed a record after the position, and then its tombstone.
+  const isComplete = () => call.has(after) && after.offset >= log.cleaning.targetOffset;
+  for (let checked: number = after.offset; ;) {
+    if (!isComplete()) {
+      await call.confirmLeader();
+      return { next: undefined, isUncertain: true };
+    }
+    if (index.surelyLacks(hash, checked)) {
+      const entries = [{ id, leaderEpoch: leadership.leaderEpoch, batch }];
+      const holds = () => log.keys === index && isComplete() && index.surelyLacks(hash, checked);
+      const request = { acks: "all", timeoutMs: commitMsMax, entries } as const;
+      const result = (await produce(context, request, undefined, () => (holds() ? undefined : overtaken)))[0]!;
+      if (result.kind !== "failed") {
+        const offset = (result.baseOffset! + lastOffsetDeltaOf(batch, 0) + 1) as Offset;
+        return { next: { offset, epoch: leadership.leaderEpoch }, isUncertain: false };
+      }
+      if (result.failure !== overtaken)
+        throw new ClusterError(result.failure.code, result.failure.message, result.failure);
+      call.checkLeader();
+    }
+    let first: { readonly end: number; readonly isOwn: boolean } | undefined;
+    const search = new KeySearch(call, {
+      key,
+      from: checked,
+      until: log.logEnd,
+      wants: isUnconditional ? (stored) => isSameAppend(stored, batch) : undefined,
+      found(_, stored) {
+        first = { end: lastOffsetOf(stored, 0) + 1, isOwn: isSameAppend(stored, batch) };
+        return "end after";
+      },
+    });
+    await search.run();
+    if (first !== undefined) {
+      const isUncertain = !first.isOwn && !isComplete();
+      // Until then the record may be lost, and the loser's next read would not see it.
+      await committed(call, first.end);
+      return { next: first.isOwn ? call.positionAt(first.end) : undefined, isUncertain };
+    }
+    const { obstacle, reached } = search;
+    const onProgress = (wake: () => void) => index.watch(undefined, wake);
+    // Without progress, the index has yet to be loaded.
+    const isStuck = reached === checked && !index.surelyLacks(hash, checked);
+    if ((obstacle !== undefined || isStuck) && !(await call.wait(obstacle?.onChange ?? onProgress)))
+      throw obstacle?.error ?? new ClusterError("OFFSET_NOT_AVAILABLE", `${call.name}: its key index is being built`);
+    checked = reached;
+  }
+}
+
+/** Returns the key of a batch's records. @throws {ClusterError} unless the batch is fit for a conditional append. */
+function keyOf({ context }: KeyCall, batch: Uint8Array): Uint8Array {
+  const invalid = () =>
+    new ClusterError("INVALID_RECORD", "an append needs an uncompressed batch of one key, without a producer id");
+  const reader = new RecordReader(context.compression);
+  if (batch.length > 0 && codecOf(attributesOf(batch, 0)) !== "none") throw invalid();
+  reader.open(batch);
+  const key = reader.next() ? reader.key : null;
+  if (key === null || producerIdOf(batch, 0) !== -1) throw invalid();
+  while (reader.next()) if (!reader.hasKey || !isSameList(reader.key!, key)) throw invalid();
+  return key;
+}
+
+/** Compares the random ids of two batches. They are in fields that mean nothing without a producer id. */
+function isSameAppend(stored: Uint8Array, batch: Uint8Array): boolean {
+  const fields = [producerIdOf, producerEpochOf, baseSequenceOf, baseTimestampOf];
+  return baseSequenceOf(batch, 0) > 0 && fields.every((field) => field(stored, 0) === field(batch, 0));
+}
+
+/** @throws {ClusterError} if the records below `end` are not committed in time. */
+async function committed(call: KeyCall, end: number): Promise<void> {
+  const { leadership, context } = call;
+  const deadlineMs = context.clock.monotonicMs() + commitMsMax;
+  while (leadership.highWatermark < end) {
+    if (leadership.tooFewInSync !== undefined) throw errorOf(leadership.tooFewInSync);
+    if (!(await call.wait(call.onCommit, deadlineMs)))
+      throw new ClusterError("REQUEST_TIMED_OUT", `${call.name}: the key's last append is not committed`);
+  }
+}

@@ -1,0 +1,99 @@
+// Serves the keys of topics with `key.index`, and reports the indexes' memory and health.
+
+import type { KeyApi, KeyPage, KeyRequest, Outcome } from "@varve/api";
+import { ClusterError, errorOf, type Failure, throwIfFailed } from "@varve/model";
+import { resourceHolder } from "@varve/runtime";
+import type { BrokerContext } from "../context.ts";
+import type { LocalFinding } from "../health-sources.ts";
+import { unreadable } from "../local-logs/unreadable.ts";
+import { appendKey } from "./append-key.ts";
+import { KeyCall } from "./key-call.ts";
+import { readKey } from "./read-key.ts";
+import { SharedBarrier } from "./shared-barrier.ts";
+
+/** The most entries of one call that are read at once. */
+const readLanes = 8;
+/** An index that has been incomplete for this long is reported. */
+const behindMsMax = 10_000;
+
+export function createKeys(context: BrokerContext): KeyApi {
+  const { partitions, clock } = context;
+  const { keyIndexes } = context.logs;
+  const barrier = new SharedBarrier(context);
+  context.memory.add("segments", {
+    use: () => ({ heapBytes: 0, bufferBytes: keyIndexes.memoryBytes }),
+    shed: (bytes) => keyIndexes.shed(bytes),
+    *holders() {
+      for (const [name, some] of Map.groupBy(keyIndexes.statuses(), ({ id }) => partitions.get(id)?.topicName))
+        if (name !== undefined)
+          yield resourceHolder(
+            "topic",
+            name,
+            some.reduce((sum, one) => sum + one.memoryBytes, 0),
+          );
+    },
+  });
+  context.health.add(function* (): Iterable<LocalFinding> {
+    for (const { id, unindexed, behindSinceMs, problem } of keyIndexes.statuses()) {
+      const partition = partitions.get(id);
+      const behindMs = clock.monotonicMs() - (behindSinceMs ?? Number.POSITIVE_INFINITY);
+      if (partition === undefined || unindexed === 0 || behindMs < behindMsMax) continue;
+      const isLeader = partition.role === "leader";
+      const lack = `the key index of ${partition.topicName}-${id.partition} lacks ${unindexed} offsets`;
+      const effect = isLeader ? ", and reads of keys wait" : "";
+      yield {
+        kind: "key-index-behind",
+        severity: isLeader ? "problem" : "warning",
+        what: `${lack} after ${Math.round(behindMs / 1_000)} s${effect}: ${problem ?? "it is being built from the log"}`,
+        next:
+          problem === undefined
+            ? "wait; a large log takes as long as reading it"
+            : "fix that cause; the index then goes on by itself",
+        resources: [{ type: "topic", name: partition.topicName }],
+      };
+    }
+  });
+
+  /** @throws {ClusterError} unless this broker leads the partition, and that has an index. */
+  function open(request: KeyRequest<unknown>, signal: AbortSignal): KeyCall {
+    const led = partitions.led(request.id, request.leaderEpoch);
+    if (led.kind === "failed") throw errorOf(led.failure);
+    const { topicName, config, log } = led.partition;
+    if (!config["key.index"]) {
+      const message = `topic ${topicName} has no key index; create it with the setting key.index=true`;
+      throw new ClusterError("INVALID_REQUEST", message, { details: { reason: "key.index" } });
+    }
+    if (log.keys === undefined)
+      throw new ClusterError("OFFSET_NOT_AVAILABLE", `${topicName}: its key index is starting`);
+    return new KeyCall({ context, barrier, ...led, index: log.keys, maxWaitMs: request.maxWaitMs, signal });
+  }
+
+  return {
+    async readKeys(request, signal) {
+      const { entries } = request;
+      if (entries.some(({ follows }) => !follows)) throwIfFailed(await barrier.pass(signal));
+      const call = open(request, signal);
+      const outcomes: Outcome<KeyPage>[] = [];
+      const pending = entries.entries();
+      const lane = async () => {
+        for (const [at, entry] of pending) outcomes[at] = await settled(readKey(call, entry), signal);
+      };
+      await Promise.all(Array.from({ length: Math.min(readLanes, entries.length) }, lane));
+      return outcomes;
+    },
+    async appendKeys(request, signal) {
+      const call = open(request, signal);
+      return Promise.all(request.entries.map((entry) => settled(appendKey(call, entry), signal)));
+    },
+  };
+}
+
+function settled<Value>(work: Promise<Value>, signal: AbortSignal): Promise<Outcome<Value>> {
+  const failed = (failure: Failure) => ({ kind: "failed", failure }) as const;
+  return work.then(
+    (value) => ({ kind: "ok", value }),
+    (error: unknown) => failed(signal.aborted && error === signal.reason ? abandoned : unreadable(error)),
+  );
+}
+
+const abandoned: Failure = { code: "REQUEST_TIMED_OUT", message: "the client no longer waits" };
