@@ -86,6 +86,6 @@ export const Fetch = {
         },
       },
     },
-    nodeEndpoints: { tag: 0, since: 16, arrayOf: nodeEndpoint },
+    nodeEndpoints: { tag: 0, since: 16, arrayOf: nodeEndpoint as typeof nodeEndpoint },
   },
 } as const;

@@ -49,6 +49,6 @@ export const Produce = {
       },
     },
     throttleTimeMs: "int32",
-    nodeEndpoints: { tag: 0, since: 10, arrayOf: nodeEndpoint },
+    nodeEndpoints: { tag: 0, since: 10, arrayOf: nodeEndpoint as typeof nodeEndpoint },
   },
 } as const;

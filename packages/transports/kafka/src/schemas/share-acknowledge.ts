@@ -44,6 +44,6 @@ export const ShareAcknowledge = {
         },
       },
     },
-    nodeEndpoints: { arrayOf: nodeEndpoint },
+    nodeEndpoints: { arrayOf: nodeEndpoint as typeof nodeEndpoint },
   },
 } as const;

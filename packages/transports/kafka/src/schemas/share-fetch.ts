@@ -55,6 +55,6 @@ export const ShareFetch = {
         },
       },
     },
-    nodeEndpoints: { arrayOf: nodeEndpoint },
+    nodeEndpoints: { arrayOf: nodeEndpoint as typeof nodeEndpoint },
   },
 } as const;

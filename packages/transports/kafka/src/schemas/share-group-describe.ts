@@ -27,7 +27,7 @@ export const ShareGroupDescribe = {
             clientId: "string",
             clientHost: "string",
             subscribedTopicNames: { arrayOf: "string" },
-            assignment: describedAssignment,
+            assignment: describedAssignment as typeof describedAssignment,
           },
         },
         authorizedOperations: { type: "int32", default: -2147483648 },
