@@ -260,6 +260,8 @@ export interface RecordLimits {
   readonly timestampMsMax: number;
   /** Whether records are deleted by age although the topic does not set `retention.ms`. */
   readonly expiresByDefault: boolean;
+  /** Whether the topic has `key.index`, so that each key must be in the partition of its hash. */
+  readonly hasKeyIndex: boolean;
 }
 
 export type TopicReference = { readonly name: string } | { readonly topicId: TopicId };

@@ -179,6 +179,7 @@ export interface RecordLimitsInput {
   timestampMsMin?: number | undefined;
   timestampMsMax?: number | undefined;
   expiresByDefault?: boolean | undefined;
+  hasKeyIndex?: boolean | undefined;
 }
 export interface RecordLimits {
   batchBytesMax: number;
@@ -187,6 +188,7 @@ export interface RecordLimits {
   timestampMsMin: number;
   timestampMsMax: number;
   expiresByDefault: boolean;
+  hasKeyIndex: boolean;
 }
 
 export interface DescribeTopicsResponseInput {

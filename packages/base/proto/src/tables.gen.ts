@@ -74,6 +74,7 @@ export const RecordLimits: Table = () => ({ name: "RecordLimits", fields: [
   { number: 4, name: "timestampMsMin", type: "double" },
   { number: 5, name: "timestampMsMax", type: "double" },
   { number: 6, name: "expiresByDefault", type: "bool" },
+  { number: 7, name: "hasKeyIndex", type: "bool" },
 ] });
 export const DescribeTopicsResponse: Table = () => ({ name: "DescribeTopicsResponse", fields: [
   { number: 1, name: "topics", type: TopicDescription, label: "repeated" },

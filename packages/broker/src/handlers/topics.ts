@@ -95,6 +95,7 @@ function recordLimitsOf({ config, configTexts }: TopicImage, clock: BrokerContex
     needsKey: config["cleanup.policy"].includes("compact"),
     timestampMsMin: isChecked ? clock.wallMs() - config["message.timestamp.before.max.ms"] : -Infinity,
     timestampMsMax: isChecked ? clock.wallMs() + config["message.timestamp.after.max.ms"] : Infinity,
+    hasKeyIndex: config["key.index"],
     expiresByDefault:
       config["cleanup.policy"].includes("delete") && config["retention.ms"] >= 0 && !configTexts.has("retention.ms"),
   };

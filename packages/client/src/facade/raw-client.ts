@@ -8,6 +8,7 @@ import { listPositions, type Position } from "../connection/routing/list-positio
 import { losesLargePackets } from "../connection/routing/probe-packets.ts";
 import { type OffsetSpan, scanTimes } from "../connection/routing/scan-times.ts";
 import { RawJobs } from "../jobs/raw/raw-jobs.ts";
+import { type KeyPartitions, partitionsOfKey } from "../log/consumer/key-partitions.ts";
 import type { Member } from "../log/group/member.ts";
 import { RawLog } from "../log/producer/raw-log.ts";
 
@@ -51,6 +52,14 @@ export class RawClient extends RawLog {
       return { topic, partition, from: Math.min(offset ?? until, until) as Offset, until, timeRange };
     });
     return scanTimes(this.#context, spans, signal);
+  }
+
+  /**
+   * Finds the partitions that hold a key's records.
+   * @internal
+   */
+  partitionsOfKey(topic: string, key: Uint8Array, { signal }: CallOptions = {}): Promise<KeyPartitions> {
+    return partitionsOfKey(this.#context, topic, key, signal);
   }
 
   /**

@@ -389,6 +389,7 @@ export type RecordLimits = {
   readonly timestampMsMin: number;
   readonly timestampMsMax: number;
   readonly expiresByDefault: boolean;
+  readonly hasKeyIndex: boolean;
 };
 export type RecordLimitsInput = {
   readonly batchBytesMax?: number | undefined;
@@ -397,6 +398,7 @@ export type RecordLimitsInput = {
   readonly timestampMsMin?: number | undefined;
   readonly timestampMsMax?: number | undefined;
   readonly expiresByDefault?: boolean | undefined;
+  readonly hasKeyIndex?: boolean | undefined;
 };
 
 export type DescribeTopicsResponse = {
