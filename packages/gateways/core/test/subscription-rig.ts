@@ -56,6 +56,8 @@ export async function startRig(
       };
     },
   } as Metrics;
+  /** The topics that the node's metadata shows with `key.index`. */
+  const indexed = new Set<string>();
   let catalog = { topicIds: new Map<string, KnownTopic>(), acls: {} };
   const acquire = async () => ({ varve: reader, [Symbol.dispose]() {} }) as ClientLease;
   const subscriptions = new Subscriptions(
@@ -83,7 +85,8 @@ export async function startRig(
     const topics: readonly { name: string; topicId: TopicId; partitionCount: number }[] = await cluster.run(
       varve.admin.listTopics(),
     );
-    catalog = { ...catalog, topicIds: new Map(topics.map((topic) => [topic.name, topic as unknown as KnownTopic])) };
+    const known = topics.map((topic) => ({ ...topic, config: { "key.index": indexed.has(topic.name) } }));
+    catalog = { ...catalog, topicIds: new Map(known.map((topic) => [topic.name, topic as unknown as KnownTopic])) };
   }
 
   async function listen(query: Partial<SubscriptionQuery>, listenOptions: ListenOptions = {}): Promise<Listener> {
@@ -138,6 +141,7 @@ export async function startRig(
     cluster,
     varve,
     subscriptions,
+    indexed,
     change,
     listen,
     create: (name: string, partitions = 1) => change(varve.admin.createTopic({ name, partitions })),

@@ -75,6 +75,15 @@ export class LogEpochs {
     return epochs;
   }
 
+  /** Returns the exact leader epoch of the record before a position, whose own epoch is only an upper bound. */
+  async epochBefore(log: LogEnd, { offset, epoch }: EpochPosition, signal: AbortSignal): Promise<number> {
+    for (let bound = epoch; ;) {
+      const previous = (await this.endsOf([{ ...log, epoch: bound - 1 }], signal)).get(log.partition);
+      if (previous === undefined || previous.offset < offset || previous.epoch >= bound) return bound;
+      bound = previous.epoch;
+    }
+  }
+
   /**
    * Detects log truncation under a client's cursor. Returns the offset to go back to for each partition that has
    * lost records which the cursor has passed.

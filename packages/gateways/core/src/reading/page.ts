@@ -10,6 +10,8 @@ import { type ReadRecord, Scanner, type ScanOptions, type Span, sizeOf } from ".
 
 export interface PageQuery extends Omit<ScanOptions, "timeRange"> {
   readonly limit: number;
+  /** The partitions that can hold `key`. The cursor passes over the others without a read. By default, all can. */
+  readonly keyPartitions?: readonly number[] | undefined;
 }
 
 export interface Page {
@@ -110,18 +112,23 @@ const roundBytes = 4_194_304;
 export async function readPage(
   varve: Varve,
   range: ReadRange,
-  { limit, filter, decoding, quota }: PageQuery,
+  { limit, key, keyPartitions, filter, decoding, quota }: PageQuery,
   signal: AbortSignal,
 ): Promise<Page> {
   const { cursor, bounds } = range;
   const isForward = cursor.direction === "newer";
   if (quota !== undefined) await awaitQuota(varve.raw.ports.clock, quota, Number.POSITIVE_INFINITY, signal);
-  const scanner = new Scanner(varve, range.topic, { timeRange: range.timeRange, filter, decoding, quota });
+  const scanner = new Scanner(varve, range.topic, { timeRange: range.timeRange, key, filter, decoding, quota });
   const sign = isForward ? 1 : -1;
   const selection = new Selection(limit, sign);
   const lanes = [...cursor.offsets].map(
     ([partition, frontier]): Lane => ({ partition, frontier, time: -Infinity, tieBreak: sign * partition }),
   );
+  for (const lane of lanes) {
+    if (keyPartitions?.includes(lane.partition) !== false) continue;
+    const { start, end } = bounds.get(lane.partition)!;
+    lane.frontier = isForward ? Math.max(lane.frontier, end) : Math.min(lane.frontier, start);
+  }
   await (isForward ? scanForward : scanBackward)(scanner, selection, lanes, range, signal);
   const records = selection.finish();
   const offsets = new Map(

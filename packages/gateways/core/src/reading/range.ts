@@ -11,7 +11,7 @@ import {
   timeRangeOf,
 } from "@varve/model";
 import { type Cursor, topicTagLength } from "./cursor.ts";
-import type { LogEpochs } from "./log-epochs.ts";
+import type { LogEnd, LogEpochs } from "./log-epochs.ts";
 
 /** Where a read starts. From "latest" it reads older records, and from any other place newer ones. */
 export type Start = RangeBound | { readonly cursor: Cursor };
@@ -21,6 +21,11 @@ export interface RangeQuery {
   readonly start: Start;
   /** The partitions to read; all by default. */
   readonly partitions?: readonly number[] | undefined;
+  /**
+   * The only partition to read by default, since a key index keeps the wanted key there. The cursor still stands for
+   * the whole topic, whose index may be turned off.
+   */
+  readonly keyPartition?: number | undefined;
   /** Where the range ends, exclusive. Default "latest": the last stable offsets. */
   readonly until?: RangeBound | undefined;
   /** Looks up leader epochs. Needed to resume from a client's cursor, or to give the client one. */
@@ -35,6 +40,9 @@ export interface ReadRange {
   readonly cursor: Cursor;
   /** The offsets to read in each partition. `end` is exclusive. */
   readonly bounds: ReadonlyMap<number, { readonly start: number; readonly end: number }>;
+  readonly logEnds: readonly LogEnd[];
+  /** The offsets of the forward cursor that the reader has given, which `cursor` may correct. */
+  readonly resumedFrom: Cursor["offsets"] | undefined;
   /** Set if the read has two time bounds, and so skips the other records within `bounds`. */
   readonly timeRange?: TimeRange | undefined;
   /** The number of offsets after the given cursor that retention has deleted. */
@@ -63,7 +71,8 @@ export async function locateRange(varve: Varve, query: RangeQuery, signal: Abort
   const selected = partitionsOfRange(chosen, { from: start, until });
   if ("problem" in selected) throw new ClusterError("INVALID_REQUEST", selected.problem);
   const selection = selected.partitions;
-  const partitions = choosePartitions(topic, described.partitions.length, selection);
+  const byDefault = query.keyPartition === undefined ? undefined : [query.keyPartition];
+  const partitions = choosePartitions(topic, described.partitions.length, selection ?? byDefault);
 
   const direction = given?.direction ?? (start === "latest" ? "older" : "newer");
   const hasOffsets = start === "earliest" || given !== undefined || isPartitionOffsets(start);
@@ -123,6 +132,8 @@ export async function locateRange(varve: Varve, query: RangeQuery, signal: Abort
     bounds: new Map(
       partitions.map((partition, at) => [partition, { start: (froms ?? starts)[at]!, end: untils[at]! }]),
     ),
+    logEnds,
+    resumedFrom: isResumed ? given.offsets : undefined,
     timeRange,
     isEndPending,
     expired: isResumed ? wanted.reduce((sum, offset, at) => sum + Math.max(0, starts[at]! - offset), 0) : 0,

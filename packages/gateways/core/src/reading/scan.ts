@@ -14,6 +14,8 @@ export type ReadRecord = ConsumerRecord & { decoded?: DecodedRecord | undefined 
 
 export interface ScanOptions {
   readonly timeRange?: TimeRange | undefined;
+  /** Selects the records with exactly this key. The others are not counted as scanned. */
+  readonly key?: Uint8Array | undefined;
   readonly filter?: RecordFilter | undefined;
   readonly decoding?: Decoding | undefined;
   /** The reader's fetch quota, unless the brokers charge it. */
@@ -98,7 +100,8 @@ export class Scanner {
     if (open.size === 0) return;
     const topic = this.#topic;
     const assignments = [...open.values()].map(({ partition, next }) => ({ topic, partition, from: { offset: next } }));
-    const partitionMaxBytes = Math.ceil(fetchBytesMax / 4 / (this.#options.filter === undefined ? open.size : 1));
+    const { key, filter } = this.#options;
+    const partitionMaxBytes = Math.ceil(fetchBytesMax / 4 / ((key ?? filter) === undefined ? open.size : 1));
     // The spans are committed already, so a long poll would only delay the result.
     const options = {
       maxWaitMs: 20,
@@ -106,6 +109,7 @@ export class Scanner {
       partitionMaxBytes,
       prefetchBytes: fetchBytesMax,
       onOutOfRange: "earliest",
+      key,
     } as const;
     await using consumer = this.#varve.consume(assignments, options);
     const waiting = [...open.keys()].slice(fetchedPartitionsMax);

@@ -1,7 +1,7 @@
 // A caller's permission to write records to one topic. No broker checks it for the node's client.
 
 import type { ProducerRecord, RecordField } from "@varve/client";
-import { type Failure, messageHeaders, queueHeaders } from "@varve/model";
+import { ClusterError, type Failure, messageHeaders, queueHeaders } from "@varve/model";
 import type { TimeSlicer } from "@varve/runtime";
 import type { Permissions } from "@varve/security";
 import type { Routes } from "../subjects/routes.ts";
@@ -28,14 +28,15 @@ export class WriteAccess {
   }
 
   /**
-   * Returns a denial if the caller may write no key of the topic, or is denied `describe`, without which no client
-   * finds the leaders.
+   * Call this before looking the topic up, which would reveal whether it exists.
+   * @throws {ClusterError} if the caller may write no key of the topic, or is denied `describe`, without which no
+   * client finds the leaders.
    */
-  checkTopic(): Failure | undefined {
-    return (
+  requireTopic(): void {
+    const denial =
       this.#permissions.checkKeyPrefix("write", this.#topic, "", "") ??
-      this.#permissions.checkNotDenied("describe", { type: "topic", name: this.#topic })
-    );
+      this.#permissions.checkNotDenied("describe", { type: "topic", name: this.#topic });
+    if (denial !== undefined) throw new ClusterError(denial.code, denial.message);
   }
 
   /**

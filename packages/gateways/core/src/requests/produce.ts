@@ -1,7 +1,7 @@
 // Produces the records of one request for a caller, and reports what became of each.
 
 import { DeliveryError, type ProducerRecord } from "@varve/client";
-import { ClusterError, type Failure, failureOf, queueHeaders } from "@varve/model";
+import { type Failure, failureOf, queueHeaders } from "@varve/model";
 import { RecordRules } from "@varve/record";
 import { TimeSlicer } from "@varve/runtime";
 import type { Session } from "@varve/security";
@@ -62,9 +62,7 @@ export async function submitRecords(
 ): Promise<Submission> {
   const { principal, permissions, produceQuota } = caller;
   const access = new WriteAccess(permissions, topic, gateway.routes);
-  // This comes first, so that `gateway.topic` does not reveal a topic.
-  const denial = access.checkTopic();
-  if (denial !== undefined) throw new ClusterError(denial.code, denial.message);
+  access.requireTopic();
   const { cluster } = gateway;
   const { clock } = gateway.ports;
   const known = await gateway.topic(topic);
@@ -101,7 +99,7 @@ async function finish(
 
 type RecordCheck = (record: ProducerRecord) => Failure | undefined;
 
-function recordCheck({ partitionCount, config }: KnownTopic, nowMs: number): RecordCheck {
+export function recordCheck({ partitionCount, config }: KnownTopic, nowMs: number): RecordCheck {
   const rules = new RecordRules(config, () => nowMs);
   return (record) => {
     const { partition } = record;
@@ -113,7 +111,12 @@ function recordCheck({ partitionCount, config }: KnownTopic, nowMs: number): Rec
   };
 }
 
-async function checkAll(
+/**
+ * Returns the records as they will be stored, with their job options and trace context.
+ * @param jobIds receives the job ids, by the records' positions.
+ * @throws {RecordError}
+ */
+export async function checkAll(
   lease: ClientLease,
   topic: string,
   records: readonly GatewayRecord[],

@@ -160,7 +160,12 @@ function writerOf({ varve, isShared }: ActingClient): Writer {
   return writer;
 }
 
-async function throttle({ clock, signal }: SendContext, quota: RateQuota, untilMs: number): Promise<void> {
+/** Waits for a caller's produce quota. @throws {ClusterError} REQUEST_TIMED_OUT at the monotonic time `untilMs`. */
+export async function throttle(
+  { clock, signal }: Pick<SendContext, "clock" | "signal">,
+  quota: RateQuota,
+  untilMs: number,
+): Promise<void> {
   if (await awaitQuota(clock, quota, untilMs, signal)) return;
   const cause = `the caller is over its producer_byte_rate quota of ${quota.bytesPerSecond} bytes per second`;
   throw new ClusterError("REQUEST_TIMED_OUT", `not sent in ${gatewayDeliveryMs} ms: ${cause}`);

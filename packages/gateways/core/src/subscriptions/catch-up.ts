@@ -19,6 +19,8 @@ export interface CatchUpRequest {
   readonly partition: FeedPartition;
   /** The offset to read from, or "start" to look up the log start offset (`FeedPartition.start`) instead. */
   readonly offset: number | "start";
+  /** Reads only one key, through the topic's key index, and caches the chunks under `into` instead of `partition`. */
+  readonly only?: { readonly key: Uint8Array; readonly into: FeedPartition } | undefined;
 }
 
 interface Read extends CatchUpRequest {
@@ -33,6 +35,9 @@ interface Read extends CatchUpRequest {
  */
 const readMsMax = 2_000;
 const retryMs = 100;
+/** A key's records may each take a fetch, so a read of one key goes on until it has this many bytes or takes this long. */
+const keyReadBytes = 262_144;
+const keyReadMs = 50;
 
 export class CatchUpReads {
   readonly #clock: Clock;
@@ -46,6 +51,8 @@ export class CatchUpReads {
    */
   readonly #waiting = new FairQueue<Read>();
   #workers = 0;
+  /** Numbers the reads of single keys, which are not shared. */
+  #keyReads = 0;
 
   constructor(clock: Clock, cache: ChunkCache, started: Counter) {
     this.#clock = clock;
@@ -54,7 +61,8 @@ export class CatchUpReads {
   }
 
   request(holder: string, request: CatchUpRequest, callback: CaughtUp): void {
-    const key = `${request.feed.reader.topicId} ${request.partition.partition} ${request.offset}`;
+    const { feed, partition, offset, only } = request;
+    const key = only ? String(++this.#keyReads) : `${feed.reader.topicId} ${partition.partition} ${offset}`;
     const read = this.#reads.get(key) ?? { ...request, key, callbacks: [], isStarted: false };
     this.#reads.set(key, read);
     read.callbacks.push(callback);
@@ -79,11 +87,12 @@ export class CatchUpReads {
    * Makes one attempt to read records for lagging subscribers.
    * @returns an error that a retry would not fix.
    */
-  async #attempt({ feed, partition, offset }: Read): Promise<unknown> {
+  async #attempt(read: Read): Promise<unknown> {
+    const { feed, partition, offset } = read;
     if (feed.isClosed || (offset !== "start" && partition.chunkAt(offset) !== undefined)) return undefined;
     try {
       await withTimeout(this.#clock, readMsMax, "the read timed out", undefined, (signal) =>
-        offset === "start" ? this.#checkStart(feed, partition, signal) : this.#read(feed, partition, offset, signal),
+        offset === "start" ? this.#checkStart(feed, partition, signal) : this.#read(read, offset, signal),
       );
     } catch (error) {
       if (!isTransient(error)) return error;
@@ -92,11 +101,17 @@ export class CatchUpReads {
     return undefined;
   }
 
-  async #read({ reader, history }: Feed, partition: FeedPartition, offset: number, signal: AbortSignal): Promise<void> {
+  async #read({ feed, partition, only }: Read, offset: number, signal: AbortSignal): Promise<void> {
     this.#started.add(1);
-    for await (const { chunk } of reader.read(new Map([[partition.partition, offset]]), signal)) {
-      await history.admit(partition.partition, chunk, "catch-up", signal);
-      return this.#cache.add(partition, chunk);
+    const untilMs = this.#clock.monotonicMs() + keyReadMs;
+    const { head } = partition;
+    let bytes = 0;
+    for await (const { chunk } of feed.reader.read(new Map([[partition.partition, offset]]), signal, only)) {
+      await feed.history.admit(partition.partition, chunk, "catch-up", signal);
+      this.#cache.add(only?.into ?? partition, chunk);
+      bytes += chunk.bytes;
+      if (only === undefined || chunk.next >= head) return;
+      if (bytes >= keyReadBytes || this.#clock.monotonicMs() >= untilMs) return;
     }
   }
 

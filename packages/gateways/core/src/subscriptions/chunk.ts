@@ -2,7 +2,8 @@
 
 import type { ConsumedBatch, ConsumerRecord, DecodedRecord } from "@varve/client";
 import { DamagedRecordsError } from "@varve/client";
-import { countWhile } from "@varve/model";
+import { countWhile, getOrInsert } from "@varve/model";
+import { keyHashOf } from "@varve/record";
 import type { RecordFilter } from "@varve/replay";
 import { type Clock, TimeSlicer } from "@varve/runtime";
 import { sizeOf } from "../reading/scan.ts";
@@ -36,6 +37,7 @@ export class Chunk {
   readMs: number = Number.NEGATIVE_INFINITY;
   /** The byte counter of the cache that holds the chunk. */
   account: { bytes: number } | undefined;
+  #byKeyHash: Map<number, SharedRecord[]> | undefined;
 
   constructor(from: number, next: number, gap?: GapReason) {
     this.from = from;
@@ -46,6 +48,18 @@ export class Chunk {
   grow(bytes: number): void {
     this.bytes += bytes;
     if (this.account !== undefined) this.account.bytes += bytes;
+  }
+
+  /** The records that have a key, by its hash. They are grouped on first use, once for all subscribers. */
+  get byKeyHash(): ReadonlyMap<number, readonly SharedRecord[]> {
+    if (this.#byKeyHash !== undefined) return this.#byKeyHash;
+    this.#byKeyHash = new Map();
+    for (const shared of this.records) {
+      const { key } = shared.record;
+      if (key !== null) getOrInsert(this.#byKeyHash, keyHashOf(key), () => []).push(shared);
+    }
+    this.grow((this.#byKeyHash.size * recordObjectBytes) / 2);
+    return this.#byKeyHash;
   }
 
   /** The index of the first record at or after `offset`. */

@@ -27,6 +27,8 @@ export interface SubscriptionQuery {
    * `start` and `partitions`.
    */
   readonly cursor?: string | undefined;
+  /** Selects the records with exactly this key. */
+  readonly key?: Uint8Array | undefined;
   /** A CEL expression that selects records. A record that it cannot evaluate does not match. */
   readonly filter?: string | undefined;
   /** Whether the encoders get the decoded form of keys and values that have a registered schema. */

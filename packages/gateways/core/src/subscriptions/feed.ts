@@ -7,6 +7,7 @@ import { type Clock, sleep } from "@varve/runtime";
 import type { LogEnd, LogEpochs } from "../reading/log-epochs.ts";
 import { type ChunkCache, FeedPartition } from "./chunk-cache.ts";
 import { FeedHistory } from "./feed-history.ts";
+import { KeyWatchers } from "./key-watchers.ts";
 import { streamCacheMs } from "./limits.ts";
 import { isTransient, type TopicReader } from "./topic-reader.ts";
 
@@ -56,6 +57,7 @@ export class Feed {
   readonly #cache: ChunkCache;
   readonly #closing = new AbortController();
   readonly #waiters = new Set<Waiter>();
+  readonly #keyWatchers = new KeyWatchers();
   #partitionCount: number;
   #reading: AbortController | undefined;
   #consumer: Consumer | undefined;
@@ -114,6 +116,12 @@ export class Feed {
     this.#onDemand?.();
   }
 
+  /** Keeps this reader going for a subscriber of one key. See {@link KeyWatchers.watch}. */
+  watchKey(hash: number, wake: () => void): () => void {
+    this.#onDemand?.();
+    return this.#keyWatchers.watch(hash, wake);
+  }
+
   forget(waiter: Waiter): void {
     this.#waiters.delete(waiter);
   }
@@ -124,6 +132,8 @@ export class Feed {
    */
   want(partition: FeedPartition, offset: number): void {
     if (offset - partition.head <= aheadOffsetsMax || offset > partition.end || this.#consumer === undefined) return;
+    // Each watcher of a key would need its own read of the offsets in between. Watchers keep this read going anyway.
+    if (!this.#keyWatchers.isEmpty) return;
     partition.head = offset;
     // A seek to an offset cannot fail.
     void this.#consumer.seek(partition.partition, offset);
@@ -187,20 +197,23 @@ export class Feed {
     const { partitions } = this;
     while (partitions.length < this.#partitionCount) partitions.push(new FeedPartition(partitions.length, 0));
     this.#consumer = undefined;
+    this.#keyWatchers.wakeAll();
     this.#wake();
     const heads = new Map(partitions.map(({ partition, head }) => [partition, head]));
     const opened = (consumer: Consumer) => {
       if (!signal.aborted) this.#consumer = consumer;
     };
-    for await (const { partition: index, chunk } of this.reader.read(heads, signal, opened)) {
+    for await (const { partition: index, chunk } of this.reader.read(heads, signal, { opened })) {
       await this.history.admit(index, chunk, "live", signal);
       signal.throwIfAborted();
       const partition = partitions[index]!;
       const consumer = this.#consumer!;
+      this.#keyWatchers.wakeFor(chunk);
       this.#cache.add(partition, chunk);
       partition.head = Math.max(partition.head, chunk.next);
       partition.end = Math.max(partition.end, consumer.position(index) + (consumer.lag(index) ?? 0));
       this.#wake();
+      if (!this.#keyWatchers.isEmpty) continue;
       const pausedMs = this.#clock.monotonicMs();
       await new Promise<void>((resolve) => {
         this.#onDemand = resolve;
@@ -219,6 +232,7 @@ export class Feed {
   #fail(error: unknown): void {
     this.failure = error;
     this.close();
+    this.#keyWatchers.wakeAll();
     this.#wake();
   }
 }

@@ -2,14 +2,16 @@
 // sends it at most one event's worth from the shared cache.
 
 import { decodedSize } from "@varve/client/tooling";
+import { countWhile } from "@varve/model";
 import type { RecordFilter } from "@varve/replay";
 import { type Clock, sleep, type Timer } from "@varve/runtime";
 import type { RateQuota } from "@varve/security";
 import type { Decoding } from "../reading/decoders.ts";
 import type { CatchUpReads, CatchUpRequest } from "./catch-up.ts";
-import type { GapReason, SharedRecord } from "./chunk.ts";
+import type { Chunk, GapReason, SharedRecord } from "./chunk.ts";
 import type { FeedPartition } from "./chunk-cache.ts";
 import type { StreamEvent, StreamSink } from "./contract.ts";
+import type { KeyView } from "./key-view.ts";
 import { streamCacheTrustMs, streamEventBytesMax, streamKeepaliveMs } from "./limits.ts";
 import type { Sampler } from "./sampler.ts";
 import type { Scheduler } from "./scheduler.ts";
@@ -28,6 +30,8 @@ export interface SubscriptionHost {
 export interface SubscriptionOptions {
   readonly tracks: Tracks;
   readonly quota: RateQuota;
+  /** Set if the subscription reads only one key. */
+  readonly keyView: KeyView | undefined;
   readonly filter: RecordFilter | undefined;
   readonly decoding: Decoding | undefined;
   readonly sampler: Sampler | undefined;
@@ -91,6 +95,7 @@ export class Subscription {
     if (this.#ending !== undefined) return;
     this.#ending = { error };
     this.#delay?.cancel();
+    this.#options.keyView?.stopWatching();
     for (const { feed } of this.#options.tracks.all) feed?.forget(this);
     this.#options.release();
     this.#sink?.end(error);
@@ -107,6 +112,7 @@ export class Subscription {
   step(): void {
     const dueMs = this.#dueMs ?? this.#host.clock.monotonicMs();
     this.#dueMs = undefined;
+    this.#options.keyView?.stopWatching();
     try {
       if (this.#isWritable && this.#isPositionDue) this.#send({ kind: "position" });
       if (this.#isWritable && this.#isReconcileDue) this.#reconcile();
@@ -142,7 +148,7 @@ export class Subscription {
 
   /** Sends records from the next partition that has some in the cache, or else waits for new records. */
   #advance(dueMs: number): void {
-    const { tracks, quota } = this.#options;
+    const { tracks, quota, keyView } = this.#options;
     const delayMs = quota.delayMs();
     // A short wait lets a raised quota take effect.
     if (delayMs > 0) return this.#wait(Math.min(delayMs, progressMs));
@@ -151,7 +157,7 @@ export class Subscription {
     let isChecking = false;
     for (const [track, partition] of this.#inTurn()) {
       const offset = track.offsets[partition.partition]!;
-      const chunk = partition.chunkAt(offset);
+      const chunk = this.#chunkAt(partition, offset);
       if (chunk === undefined) {
         if (offset > partition.head) track.feed!.want(partition, offset);
         else if (offset < partition.head) this.#catchUp(track, partition, offset);
@@ -167,10 +173,16 @@ export class Subscription {
     // A check that cached records still exist must count however long it takes, or a slow one would be repeated
     // forever.
     if (isChecking) this.#dueMs = dueMs;
-    for (const { feed } of tracks.all) {
+    for (const track of tracks.all) {
+      const { feed } = track;
       if (feed?.failure !== undefined) throw feed.failure;
-      feed?.wait(this);
+      if (keyView === undefined) feed?.wait(this);
+      else if (feed !== undefined) keyView.watch(track, feed, this);
     }
+  }
+
+  #chunkAt(partition: FeedPartition, offset: number): Chunk | undefined {
+    return partition.chunkAt(offset) ?? this.#options.keyView?.ownChunkAt(partition, offset);
   }
 
   /**
@@ -205,10 +217,10 @@ export class Subscription {
   }
 
   #deliver(track: Track, source: FeedPartition): void {
-    const { tracks, quota, filter, decoding, sampler } = this.#options;
+    const { tracks, quota, keyView, filter, decoding, sampler } = this.#options;
     const { partition } = source;
     let offset = track.offsets[partition]!;
-    let chunk = source.chunkAt(offset);
+    let chunk = this.#chunkAt(source, offset);
     this.#endTurn(track, source);
     if (offset < source.start) return this.#skip(track, partition, source.start, "retention");
     if (chunk?.gap !== undefined) return this.#skip(track, partition, chunk.next, chunk.gap);
@@ -220,12 +232,13 @@ export class Subscription {
     let [bytes, decodedBytes] = [0, 0];
     const hasSpace = () =>
       records.length < recordsMax && bytes + decodedBytes < streamEventBytesMax && !this.#isFetchingSchema;
-    for (; chunk !== undefined && chunk.gap === undefined && hasSpace(); chunk = source.chunkAt(offset)) {
+    for (; chunk !== undefined && chunk.gap === undefined && hasSpace(); chunk = this.#chunkAt(source, offset)) {
       // A chunk may be older than a schema's denial or outage that has ended since.
       const readMs = Math.max(chunk.readMs, this.#openedMs);
-      let at = chunk.indexOf(offset);
-      for (; at < chunk.records.length && hasSpace(); at += 1) {
-        const shared = chunk.records[at]!;
+      const candidates = keyView?.recordsIn(chunk) ?? chunk.records;
+      let at = countWhile(candidates, ({ record }) => record.offset < offset);
+      for (; at < candidates.length && hasSpace(); at += 1) {
+        const shared = candidates[at]!;
         const decoded = decoding?.decoder.decode(shared.record, decoding.needs, readMs);
         if (decoded instanceof Promise) {
           this.#awaitSchema(decoded);
@@ -243,7 +256,7 @@ export class Subscription {
           break;
         }
       }
-      offset = chunk.records[at]?.record.offset ?? chunk.next;
+      offset = candidates[at]?.record.offset ?? chunk.next;
     }
     track.offsets[partition] = offset;
     this.#hasUnsentProgress = true;
@@ -284,12 +297,17 @@ export class Subscription {
     if (this.#isCatchingUp) return;
     this.#isCatchingUp = true;
     const checkedMs = partition.startCheckedMs;
-    this.#host.catchUp.request(this.#options.tracks.holder, { feed: track.feed!, partition, offset }, (error) => {
+    const { tracks, quota, keyView } = this.#options;
+    const only = offset === "start" || !tracks.usesKeyIndex(track) ? undefined : keyView?.indexedRead(partition);
+    this.#host.catchUp.request(tracks.holder, { feed: track.feed!, partition, offset, only }, (error) => {
       this.#isCatchingUp = false;
       if (error !== undefined) return this.end(error);
+      const chunk = offset === "start" ? undefined : this.#chunkAt(partition, offset);
+      // A search for a key without an index reads every record, as a filter does.
+      if (keyView !== undefined && only === undefined && chunk !== undefined)
+        quota.charge(chunk.records.reduce((sum, { bytes }) => sum + bytes, 0));
       // After a failed read, other partitions go first.
-      const hasFailed =
-        offset === "start" ? partition.startCheckedMs === checkedMs : partition.chunkAt(offset) === undefined;
+      const hasFailed = offset === "start" ? partition.startCheckedMs === checkedMs : chunk === undefined;
       if (hasFailed && track.feed !== undefined) this.#endTurn(track, partition);
       this.resume();
     });

@@ -8,6 +8,7 @@ import type { Decoders } from "../reading/decoders.ts";
 import type { Subscriber, SubscriptionQuery } from "./contract.ts";
 import { Feeds, type FeedsOptions } from "./feeds.ts";
 import { type FilterLease, SharedFilters } from "./filters.ts";
+import { KeyView } from "./key-view.ts";
 import { subscriptionsMax } from "./limits.ts";
 import { Sampler } from "./sampler.ts";
 import { TopicSelector } from "./selector.ts";
@@ -64,12 +65,12 @@ export class Subscriptions {
    * signal's reason.
    */
   async open(subscriber: Subscriber, query: SubscriptionQuery, signal: AbortSignal): Promise<Subscription> {
-    const { sample, filter: expression = "" } = query;
+    const { key, sample, filter: expression = "" } = query;
     const { holder = holderOf(subscriber.principal), fetchQuota: quota } = subscriber;
     this.#checkOpen(signal);
     if (sample !== undefined && !(sample >= 1))
       throw new ClusterError("INVALID_REQUEST", "sample must be at least 1 record per second");
-    const tracks = new Tracks(new TopicSelector(query.topics), this.feeds, subscriber.permissions, holder);
+    const tracks = new Tracks(new TopicSelector(query.topics), this.feeds, subscriber.permissions, holder, key);
     const share = this.#pool.lease(holder);
     let lease: FilterLease | undefined;
     let subscription: Subscription | undefined;
@@ -89,7 +90,8 @@ export class Subscriptions {
       const sampler = sample === undefined ? undefined : new Sampler(sample, this.#host.clock.monotonicMs());
       const filter = lease?.filter;
       const decoding = this.#decoders.for(subscriber.principal, filter, query.decode);
-      subscription = new Subscription(this.#host, { tracks, quota, filter, decoding, sampler, release });
+      const keyView = key && new KeyView(key);
+      subscription = new Subscription(this.#host, { tracks, quota, keyView, filter, decoding, sampler, release });
     } catch (error) {
       release();
       // The lookup may have opened a feed after `close`.

@@ -24,6 +24,13 @@ export interface ReadChunk {
   readonly chunk: Chunk;
 }
 
+interface ReadOptions {
+  /** Gets the consumer, to seek it and to see its lag. */
+  readonly opened?: (consumer: Consumer) => void;
+  /** Leaves the records of other keys out of the chunks. */
+  readonly key?: Uint8Array | undefined;
+}
+
 export class TopicReader {
   readonly topic: string;
   readonly topicId: TopicId;
@@ -73,18 +80,17 @@ export class TopicReader {
   /**
    * Yields committed records. Ends after a gap, so call it again with the new offsets.
    * @param offsets where to start, by partition.
-   * @param opened gets the consumer, to seek it and to see its lag.
    * @throws {ClusterError} OFFSET_OUT_OF_RANGE if the log was truncated; the signal's reason.
    */
   async *read(
     offsets: ReadonlyMap<number, number>,
     signal: AbortSignal,
-    opened?: (consumer: Consumer) => void,
+    { opened, key }: ReadOptions = {},
   ): AsyncGenerator<ReadChunk> {
     const { topic } = this;
     const varve = await this.#client();
     const assignments = [...offsets].map(([partition, offset]) => ({ topic, partition, from: { offset } }));
-    await using consumer = varve.consume(assignments, { ...fetchOptions, signal });
+    await using consumer = varve.consume(assignments, { ...fetchOptions, key, signal });
     await consumer.ready();
     opened?.(consumer);
     const { clock } = varve.raw.ports;

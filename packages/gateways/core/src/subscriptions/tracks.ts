@@ -4,6 +4,7 @@ import { ClusterError, type Failure } from "@varve/model";
 import type { Permissions } from "@varve/security";
 import type { KnownTopic } from "../options.ts";
 import { topicTagLength } from "../reading/cursor.ts";
+import { indexedPartitionOf } from "../reading/key-partition.ts";
 import type { TopicEvent } from "./contract.ts";
 import type { Feed } from "./feed.ts";
 import type { Feeds } from "./feeds.ts";
@@ -30,8 +31,11 @@ export class Tracks {
   readonly all: Track[] = [];
   readonly #feeds: Feeds;
   readonly #permissions: Permissions;
+  readonly #key: Uint8Array | undefined;
 
-  constructor(selector: TopicSelector, feeds: Feeds, permissions: Permissions, holder: string) {
+  /** @param key is given if the subscription reads only that key. */
+  constructor(selector: TopicSelector, feeds: Feeds, permissions: Permissions, holder: string, key?: Uint8Array) {
+    this.#key = key;
     this.holder = holder;
     this.selector = selector;
     this.#feeds = feeds;
@@ -40,6 +44,11 @@ export class Tracks {
 
   allows(name: string): boolean {
     return this.#permissions.allows("read", { type: "topic", name });
+  }
+
+  /** Whether the subscription reads one key, and the topic has a key index. */
+  usesKeyIndex({ name }: Track): boolean {
+    return this.#key !== undefined && this.#feeds.topicOf(name)?.config["key.index"] === true;
   }
 
   /** Whether the subscriber may read the topic, and it has not been deleted. */
@@ -151,7 +160,10 @@ export class Tracks {
 
   #attach(track: Track, topic: KnownTopic): void {
     const { offsets, isWholeTopic } = track;
-    if (isWholeTopic)
+    // If a key index is turned off, the other partitions join at offset 0. They have no earlier record of the key.
+    const keyPartition = this.#key && indexedPartitionOf(topic, this.#key);
+    if (isWholeTopic && keyPartition !== undefined) offsets[keyPartition] ??= 0;
+    else if (isWholeTopic)
       for (let partition = 0; partition < topic.partitionCount; partition += 1) offsets[partition] ??= 0;
     if (track.feed === undefined || isWholeTopic) checkCursorSize(this.all);
     if (track.feed === undefined) {
