@@ -108,7 +108,7 @@ test("an allowed origin may send the headers that it asks for, and read those of
   });
   expect(preflight.headers["access-control-allow-headers"]).toBe("authorization,traceparent");
   const { headers } = await call("GET /v1/session", undefined, { origin });
-  expect(headers["access-control-expose-headers"]).toContain("content-disposition");
+  expect(headers["access-control-expose-headers"]).toContain("content-disposition, etag");
 });
 
 test("a partial failure gives each record's outcome, and is not retriable as a whole", async () => {

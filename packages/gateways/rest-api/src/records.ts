@@ -64,4 +64,9 @@ export const valueFormat = text("json embeds values that are JSON objects or arr
   default: "text",
 });
 
+export const keyOptions = {
+  key: text("Selects the records with exactly this key. Repeat it with each cursor."),
+  keyB64: text("Instead of `key`: the key's bytes in base64."),
+};
+
 export const decodeOption = boolean("Adds `decoded` to records whose key or value has a registered schema.");

@@ -1,7 +1,7 @@
 // The options of a live stream, and the messages that a WebSocket client sends.
 
 import { int32Max, partitionNumber, topicName } from "./names.ts";
-import { decodeOption, valueFormat } from "./records.ts";
+import { decodeOption, keyOptions, valueFormat } from "./records.ts";
 import { array, integer, object, type Schema, type Static, text, unchecked } from "./schema.ts";
 
 export const streamOptions = {
@@ -9,6 +9,7 @@ export const streamOptions = {
     default: "end",
   }),
   cursor: text("From an earlier event, or from a page of the one named topic. It replaces `from` and the partitions."),
+  ...keyOptions,
   filter: text("A CEL expression over key, value, text, headers, partition, offset and timestamp."),
   values: valueFormat,
   decode: decodeOption,

@@ -54,14 +54,15 @@ export class SiteCheck {
     reply.headers({
       "access-control-allow-origin": origin,
       "access-control-allow-credentials": "true",
-      "access-control-expose-headers": "allow, content-disposition, location, retry-after, www-authenticate",
+      "access-control-expose-headers": "allow, content-disposition, etag, location, retry-after, www-authenticate",
       vary: "origin",
     });
     if (method !== "OPTIONS") return false;
     reply.headers({
       "access-control-allow-methods": "GET, HEAD, POST, PUT, PATCH, DELETE",
       "access-control-allow-headers":
-        headers["access-control-request-headers"] ?? "authorization, content-type, content-encoding, last-event-id",
+        headers["access-control-request-headers"] ??
+        "authorization, content-type, content-encoding, if-match, last-event-id",
       vary: "origin, access-control-request-headers",
       "access-control-max-age": "600",
     });

@@ -15,6 +15,7 @@ import { readBody } from "../body.ts";
 import type { App, AppContext } from "../context.ts";
 import { recordsBodyBytesMax } from "../limits.ts";
 import { HttpError, statusOf } from "../problem.ts";
+import { appendIfMatch, parseIfMatch } from "../records/if-match.ts";
 import { remedyOf } from "../remedy.ts";
 import { documentationOnly } from "../validation.ts";
 
@@ -57,7 +58,9 @@ const schema = {
   summary: "Store records",
   description:
     "Takes one record, an array, or JSON lines, with any content type. If one record is invalid, none is stored. " +
-    "A record without a traceparent header gets the request's traceparent and tracestate.",
+    "A record without a traceparent header gets the request's traceparent and tracestate. " +
+    "With a key's ETag in If-Match, it appends records of that key atomically and returns the new ETag, " +
+    "or responds with 412 if the key has changed.",
   tags: ["records"],
   params: topicParams,
   querystring: object(
@@ -109,6 +112,8 @@ export function produceRoute(app: App, { gateway, memory }: AppContext): void {
       const warnings = new Set<string>();
       const onWarning = (warning: string) => warnings.add(warning);
       const trace = parseTraceContext(raw.headers.traceparent, raw.headers.tracestate);
+      const ifMatch = raw.headers["if-match"];
+      const ifUnchanged = ifMatch === undefined ? undefined : parseIfMatch(ifMatch);
       // As a chain, so that no variable keeps the body or the records alive while the acks are awaited.
       const deliveries = await readBody(raw, recordsBodyBytesMax, reservation)
         .then((body) =>
@@ -129,7 +134,11 @@ export function produceRoute(app: App, { gateway, memory }: AppContext): void {
         })
         .then((records) => {
           if (records.some(isDated1970)) warnings.add(secondsWarning);
-          return produceRecords(gateway, caller, topic, records, { trace });
+          if (ifUnchanged === undefined) return produceRecords(gateway, caller, topic, records, { trace });
+          return appendIfMatch(gateway, caller, topic, records, { trace, ifUnchanged }).then((appended) => {
+            if (appended.version !== undefined) reply.header("etag", `"${appended.version}"`);
+            return appended.deliveries;
+          });
         });
       const receipts = receiptsJson(deliveries);
       stored.add(deliveries.length);

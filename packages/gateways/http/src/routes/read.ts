@@ -6,11 +6,13 @@ import {
   type Cursor,
   compileBoundedFilter,
   encodeCursor,
+  indexedPartitionOf,
   locateRange,
   pageRecordsMax,
   type ReadRecord,
   readPage,
   recordJson,
+  versionAfter,
 } from "@varve/gateway";
 import { featureLevels } from "@varve/model";
 import {
@@ -18,6 +20,7 @@ import {
   decodeOption,
   int32Max,
   integer,
+  keyOptions,
   object,
   recordPageSchema,
   responses,
@@ -32,6 +35,7 @@ import type { App, AppContext } from "../context.ts";
 import { csvHeader, csvRow } from "../records/csv.ts";
 import { exportPages, type ReadNextPage } from "../records/export.ts";
 import { failIfCutShort } from "../records/failed-download.ts";
+import { parseKey } from "../records/key-param.ts";
 import { parseBound, parseStart } from "../records/positions.ts";
 import { ReadSlots } from "../records/read-slots.ts";
 
@@ -65,6 +69,7 @@ const schema = {
           minimum: 1,
         },
       ),
+      ...keyOptions,
       filter: text(
         "A CEL expression over a record's key, value, text, headers, partition, offset, timestamp and more.",
       ),
@@ -76,6 +81,9 @@ const schema = {
   response: responses({
     200: {
       description: "A page, or an export.",
+      headers: {
+        etag: text("The key's version, for a page that leaves out none of its earlier records. Needs key.index."),
+      },
       content: {
         "application/json": { schema: serialized(recordPageSchema) },
         [exportTypes.jsonl]: { schema: {} },
@@ -108,13 +116,20 @@ export function readRoute(app: App, { gateway, memory }: AppContext): void {
     const tooLarge = format === "json" ? "warn" : "fail";
     const filter = query.filter?.trim() ? await compileBoundedFilter(query.filter, tooLarge) : undefined;
     const decoding = gateway.decoders.for(caller.principal, filter, query.decode);
+    const key = parseKey(query);
+    const keyPartition = key && indexedPartitionOf(await gateway.topic(topic), key);
     const { varve, isShared } = await caller.clientFor(topic);
     const quota = isShared ? caller.fetchQuota : undefined;
     const { logs } = gateway.subscriptions.feeds;
     const options = { partitions: query.partition, logs, allowPendingEnd: format === "json" && until === "latest" };
-    const range = await locateRange(varve, { topic, start, until, ...options }, signal);
+    const range = await locateRange(varve, { topic, start, until, keyPartition, ...options }, signal);
+    // This follows the lookup of the ends, so that it covers a growth of the topic before them.
+    const placement =
+      key !== undefined && keyPartition === undefined && range.cursor.isWholeTopic
+        ? await slots.run(caller, (within) => varve.raw.partitionsOfKey(topic, key, { signal: within }))
+        : undefined;
     const read: ReadNextPage = async (part, limit) => {
-      const pageQuery = { limit, filter, decoding, quota };
+      const pageQuery = { limit, key, keyPartitions: placement?.partitions, filter, decoding, quota };
       const page = await slots.run(caller, (within) => readPage(varve, part, pageQuery, within));
       // The permission may have been revoked during a wait or a download.
       if (!needed.every((operation) => caller.permissions.allows(operation, resource))) requireRead();
@@ -124,10 +139,13 @@ export function readRoute(app: App, { gateway, memory }: AppContext): void {
       recordJson(record, { embedsJson: query.values === "json", decoded: record.decoded });
 
     if (format === "json") {
-      const { records, newer, older, more, scanned } = await read(
-        range,
-        Math.min(query.limit ?? defaultLimit, pageRecordsMax),
-      );
+      const page = await read(range, Math.min(query.limit ?? defaultLimit, pageRecordsMax));
+      const { records, newer, older, more, scanned } = page;
+      // A version must not stand for records that a filter or a HEAD request hides.
+      if (key !== undefined && keyPartition !== undefined && filter === undefined && request.method === "GET") {
+        const version = await versionAfter(page, range, { key, partition: keyPartition }, logs, signal);
+        if (version !== undefined) reply.header("etag", `"${version}"`);
+      }
       const expired = range.expired > 0 ? `retention has deleted ${range.expired} offsets after the cursor` : undefined;
       const warning = [expired, filter?.warning()].filter(Boolean).join("; ") || undefined;
       const rest = JSON.stringify({

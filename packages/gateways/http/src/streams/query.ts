@@ -9,6 +9,7 @@ import {
 } from "@varve/gateway";
 import { ClusterError, isPartitionOffsets, partitionsOfRange } from "@varve/model";
 import { array, type Schema, type StreamOptions, text, type ValueFormat } from "@varve/rest-api";
+import { parseKey } from "../records/key-param.ts";
 import { parseBound } from "../records/positions.ts";
 
 export const topicsSchema: Schema<readonly string[]> = {
@@ -28,7 +29,7 @@ export const ticketSchema: Schema<string> = text(
 export function queryOf(
   topics: readonly string[],
   partitions: readonly number[] | undefined,
-  { from, cursor, filter, decode, sample }: StreamOptions,
+  { from, cursor, key, keyB64, filter, decode, sample }: StreamOptions,
   nowMs: number,
 ): SubscriptionQuery {
   const place = parseBound("from", from, nowMs);
@@ -37,7 +38,7 @@ export function queryOf(
   const start = isPartitionOffsets(place)
     ? { offsets: new Map(selected.partitions!.map((partition) => [partition, place.offsets[partition]!])) }
     : place;
-  return { topics, partitions, start, cursor, filter, decode, sample };
+  return { topics, partitions, start, cursor, key: parseKey({ key, keyB64 }), filter, decode, sample };
 }
 
 /** The record encoder for each value format. Subscribers share a record's encoding if they use the same function. */
