@@ -304,6 +304,29 @@ test("records are found by offset, time and filter, and exported", async () => {
   expect(offsetsIn(readFileSync(await file.path(), "utf8"))).toEqual([201, 206]);
 });
 
+test("an exact key selects the page, the live tail and the export", async () => {
+  await varve.admin.createTopic({ name: "accounts", partitions: 3, config: { "key.index": true } });
+  const send = (value: string) =>
+    varve.send(
+      "accounts",
+      ["acct-7", "acct-70"].map((key) => ({ key, value })),
+    );
+  await send("opened");
+  const screen = await open("/topics/accounts?key=acct");
+  await screen.sees("No records with this key");
+  await screen.fill({ "Exact key": "acct-7" });
+  await screen.click("Apply");
+  await screen.sees("1 record, newest first");
+  await send("closed");
+  await expect.poll(async () => (await screen.rows()).map((row) => row[4]), patience).toEqual(["closed", "opened"]);
+  await screen.screenshotWidths("exact-key");
+  await screen.click("Export");
+  const lines = readFileSync(await (await download(screen)).path(), "utf8")
+    .trim()
+    .split("\n");
+  expect(lines.map((line) => JSON.parse(line).key)).toEqual(["acct-7", "acct-7"]);
+});
+
 test("a record that contains HTML stays text in every format, and the page cannot be given markup", async () => {
   const html = `<img src="/x" onerror="document.title='run'"><script>document.title="run"</script>`;
   const json = `{"note":${JSON.stringify(html)},"id":12345678901234567890}`;

@@ -16,11 +16,11 @@ import { positionHint, type Search, searchExample } from "./search-form.tsx";
 const extensions = { "JSON lines": "jsonl", CSV: "csv" } as const;
 
 export function Export({ topic, search }: { topic: string; search: Search }) {
-  const { partition } = search;
+  const { partition, key } = search;
   const [typed, bind] = useFields({ from: search.from === "end" ? "" : search.from, until: "", filter: search.filter });
   const range = { from: withZone(typed.from), until: withZone(typed.until), filter: celOf(typed.filter.trim()) };
   const [format, setFormat] = useState<keyof typeof extensions>("JSON lines");
-  const pathOf = (more: object) => withQuery(url`/topics/${topic}/records`, { ...range, partition, ...more });
+  const pathOf = (more: object) => withQuery(url`/topics/${topic}/records`, { ...range, partition, key, ...more });
   const [checked, setChecked] = useState<{ path: string; warning: string }>();
   const warning = checked?.path === pathOf({}) ? checked.warning : undefined;
   const download = async () => {
@@ -28,9 +28,13 @@ export function Export({ topic, search }: { topic: string; search: Search }) {
     // To the API, a read from the end is one of the newest records.
     const isFromEnd = /^(end|latest)$/.test(range.from);
     const page = isFromEnd ? undefined : await request<RecordPage>("GET", pathOf({}));
-    if (page === undefined || (page.scanned === 0 && !page.more))
+    // A read of one key scans only that key's records.
+    if (page === undefined || (page.scanned === 0 && !page.more && key === ""))
       throw new Error("the range has no records; From must come before Until, and before the end");
-    const noMatch = `no match in ${page.more ? "the first " : ""}${plural(page.scanned, "record")}`;
+    const noMatch =
+      key !== "" && page.scanned === 0
+        ? `no records with this key${page.more ? " so far" : ""}`
+        : `no match in ${page.more ? "the first " : ""}${plural(page.scanned, "record")}`;
     const found = page.warning ?? (page.records.length === 0 ? noMatch : undefined);
     if (found !== undefined && warning === undefined) {
       setChecked({ path: pathOf({}), warning: found });
@@ -44,12 +48,13 @@ export function Export({ topic, search }: { topic: string; search: Search }) {
     from: cliPosition(range.from),
     until: cliPosition(range.until),
     partition,
+    key,
     where: range.filter,
     format: "json",
   };
   return (
     <FormDialog
-      title={`Export ${partition && `partition ${partition} of `}${topic}`}
+      title={`Export ${key && `key “${key}” in `}${partition && `partition ${partition} of `}${topic}`}
       submitLabel={warning === undefined ? "Download" : "Download anyway"}
       command={() => ({ path: "consume", args: [topic], flags })}
       onSubmit={download}

@@ -27,9 +27,9 @@ import { isVisible, type Tail, useTail } from "./use-tail.ts";
 const limit = 100;
 
 export function Messages({ topic }: { topic: Topic }) {
-  const { from = "", partition = "", filter = "", newer, older, before, record } = useRoute().query;
+  const { from = "", partition = "", key = "", filter = "", newer, older, before, record } = useRoute().query;
   const [runs, setRuns] = useState(0);
-  const search = { from: withZone(from), partition, filter };
+  const search = { from: withZone(from), partition, key, filter };
   const query = { ...search, filter: celOf(filter), from: search.from || "end", decode: true, limit };
   const pathOf = (more: Query) => withQuery(url`/topics/${topic.name}/records`, { ...query, ...more });
   const path = pathOf({ cursor: newer ?? older, before });
@@ -67,16 +67,16 @@ interface RecordsProps {
 }
 
 function Records({ path, pathOf, topic, canResend, search, view, isNewestFirst, opened }: RecordsProps) {
-  const { from, partition, filter } = search;
+  const { from, partition, key, filter } = search;
   const { data, problem } = useResource<RecordPage>(path);
   const [isPaused, setPaused] = useState(false);
   // A reload must not replace what a paused tail or search has gathered.
   const kept = useRef(data);
-  if (!isPaused || (view !== "newest" && filter === "")) kept.current = data;
+  if (!isPaused || (view !== "newest" && key === "" && filter === "")) kept.current = data;
   const first = kept.current;
   const isLive = view === "newest" && !isPaused;
   const isForward = view === "position" || view === "newer";
-  const tail = useTail({ topic, partition, filter: celOf(filter) }, first, isLive);
+  const tail = useTail({ topic, partition, key, filter: celOf(filter) }, first, isLive);
   const isWanted = useStore(isVisible) && !isPaused && !tail.isTrimmed;
   const { page, ...further } = useSearch(first, isForward ? "cursor" : "previous", pathOf, isWanted);
   const records = useMemo(() => {
@@ -97,6 +97,7 @@ function Records({ path, pathOf, topic, canResend, search, view, isNewestFirst, 
     from: cliPosition(from) || "end",
     follow: isNewestFirst,
     partition,
+    key,
     where: celOf(filter),
     format: "json",
   };
@@ -145,7 +146,7 @@ function Records({ path, pathOf, topic, canResend, search, view, isNewestFirst, 
         )}
         opened={opened}
         onHold={() => setPaused(true)}
-        empty={<NoRecords page={page} filter={filter} isLive={isLive} />}
+        empty={<NoRecords page={page} search={search} isLive={isLive} />}
       >
         <Pager
           summary={`${further.isSearching ? "Searching… " : ""}${plural(records.length, "record")}${sought === undefined ? "" : ` with “${sought}”`}, ${isNewestFirst ? "newest" : "oldest"} first`}
@@ -181,8 +182,11 @@ export function TailStatus({
   );
 }
 
-function NoRecords({ page: { more, scanned }, filter, isLive }: { page: RecordPage; filter: string; isLive: boolean }) {
+function NoRecords({ page, search, isLive }: { page: RecordPage; search: Search; isLive: boolean }) {
+  const { more, scanned } = page;
   const hint = isLive ? "New records appear here as they are committed." : "Try another position.";
-  if (filter === "") return <Empty title="No records">{hint}</Empty>;
+  if (search.key !== "" && scanned === 0)
+    return <Empty title={`No records with this key${more ? " so far" : ""}`}>{!more && hint}</Empty>;
+  if (search.filter === "") return <Empty title="No records">{hint}</Empty>;
   return <Empty title={`No match in ${plural(scanned, "record")}${more ? " so far" : ""}`}>{!more && hint}</Empty>;
 }
