@@ -27,6 +27,20 @@ test.each(["-p 0 -p 1", "-p 0,1,0"])("%s reads both partitions", async (flags) =
   expect(out.trim().split("\n").sort()).toEqual(["one", "zero"]);
 });
 
+test.each([true, false])("--key prints one key's records, with key.index=%s", async (isIndexed) => {
+  const topic = `keyed-${isIndexed}`;
+  await varve("topic", "create", topic, "-p", "4", "-c", `key.index=${isIndexed}`);
+  await using client = await connect(server.address);
+  for (const value of ["1", "2"])
+    await client.send(
+      topic,
+      ["a", "ab", "ü", "b"].map((key) => ({ key, value: key + value })),
+    );
+  expect(await varve("consume", topic, "--key", "ü")).toMatchObject({ code: 0, out: "ü1\nü2\n" });
+  expect((await varve("consume", topic, "--key", "c")).err).toMatch(/keyed-\w+-\d has no record with this key/);
+  expect((await varve("consume", topic, "--key", "a", "--group", "g")).code).toBe(2);
+});
+
 test("a repeated --bootstrap adds an address", async () => {
   expect(await varve("consume", "t", "-p", "0", "-b", server.address, "-b", await closedAddress())).toMatchObject({
     code: 0,

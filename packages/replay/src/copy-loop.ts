@@ -13,7 +13,7 @@ import { Pacer } from "./pacer.ts";
 import { offsetCount, type TopicRange, withoutExpired } from "./range.ts";
 import { type FetchedSlice, readRange, type Slice } from "./reader.ts";
 import type { Replay } from "./replay.ts";
-import { filterWarnings, isSelected } from "./selector.ts";
+import { filterWarnings, isSelected, selectedOnly } from "./selector.ts";
 import { checkSource, sourceLossError } from "./source-loss.ts";
 import type { StepWriter } from "./step-writer.ts";
 import type { Sink } from "./targets/target.ts";
@@ -127,18 +127,19 @@ export class CopyLoop {
 
   async #copyRemaining(): Promise<void> {
     const replay = this.#replay;
+    const reader = selectedOnly(replay, this.#range);
     this.#flows = this.#sink.addTogether && new FlowRuns();
     // A topic that has grown without growth points holds a key's old and new records in different partitions.
     // In fetch order, an old value could follow the new one into the key's partition of the target.
     const joinsKeys = this.#sink.repartitions && this.#range.partitions.length > 1;
     // A live reader of a paced replay would take one partition's records for late, after those of another.
     if (this.#pacer !== undefined || joinsKeys) {
-      for await (const slice of readByTimestamp(replay, this.#remaining)) await this.#copySlice(slice);
+      for await (const slice of readByTimestamp(reader, this.#remaining)) await this.#copySlice(slice);
       return;
     }
     const reusesBuffers = this.#sink.addEncoded !== undefined;
     const skipsDecoding = reusesBuffers && replay.filter === undefined && this.#range.timeRange === undefined;
-    for await (const slice of readRange(replay, this.#remaining, { reusesBuffers })) {
+    for await (const slice of readRange(reader, this.#remaining, { reusesBuffers })) {
       const isHolding = this.#flows?.startOf(slice.partition) !== undefined;
       const isCopied = skipsDecoding && !isHolding && (await this.#copyEncoded(slice));
       await this.#copySlice(isCopied ? { ...slice, records: [] } : slice);

@@ -4,11 +4,10 @@
 
 import type { ConsumedBatch, Consumer, ConsumerRecord } from "@varve/client";
 import { batchSize, recordsBytesBound } from "@varve/record";
-import type { Context } from "./context.ts";
 import { growthSpans } from "./growth-spans.ts";
 import { MergeInput, memoryOf } from "./merge-input.ts";
 import type { LogRange } from "./range.ts";
-import { checkTopicId, consume, endsOf, type Slice, take } from "./reader.ts";
+import { checkTopicId, consume, endsOf, type ReadContext, type Slice, take } from "./reader.ts";
 
 const mergeBytes = 64 * 1024 * 1024;
 /**
@@ -26,14 +25,14 @@ const runBytesMax = 128 * 1024;
  * records are kept, which may take as much memory again.
  */
 export async function* readByTimestamp(
-  context: Context,
+  context: ReadContext,
   range: LogRange,
   bytesMax: number = mergeBytes,
 ): AsyncGenerator<Slice> {
   for (const span of await growthSpans(context, range)) yield* mergeSpan(context, span, bytesMax);
 }
 
-async function* mergeSpan(context: Context, range: LogRange, bytesMax: number): AsyncGenerator<Slice> {
+async function* mergeSpan(context: ReadContext, range: LogRange, bytesMax: number): AsyncGenerator<Slice> {
   const heap = [...endsOf(range)].map(([partition, until]) => new MergeInput(partition, until));
   await using fetcher = new MergeFetcher(context, range, heap, bytesMax);
   await fetcher.start();
@@ -79,7 +78,7 @@ function siftDown(heap: MergeInput[]): void {
 
 /** Fetches records for a merge by timestamp, within its memory limit. Between calls, all partitions are paused. */
 class MergeFetcher implements AsyncDisposable {
-  readonly #context: Context;
+  readonly #context: ReadContext;
   readonly #range: LogRange;
   readonly #consumer: Consumer;
   readonly #bytesMax: number;
@@ -93,7 +92,7 @@ class MergeFetcher implements AsyncDisposable {
    */
   #overflow: MergeInput | undefined;
 
-  constructor(context: Context, range: LogRange, inputs: readonly MergeInput[], bytesMax: number) {
+  constructor(context: ReadContext, range: LogRange, inputs: readonly MergeInput[], bytesMax: number) {
     this.#context = context;
     this.#range = range;
     this.#bytesMax = bytesMax;

@@ -5,6 +5,7 @@ import { resolveLogPlace } from "@varve/client/tooling";
 import {
   boundIn,
   decodeFinished,
+  encodeUtf8,
   hasCode,
   isPartitionOffsets,
   listFirst,
@@ -38,6 +39,8 @@ export interface LogRange {
 export interface TopicRange extends LogRange {
   /** The number of partitions of the whole topic, whether selected or not. */
   readonly partitionCount: number;
+  /** Set if the selection names a key, and the topic has an index of its keys. */
+  readonly hasKeyIndex?: boolean | undefined;
   /** Set if both bounds were times. Only the records of this time range are selected: see `isSelected`. */
   readonly timeRange?: TimeRange | undefined;
   /** The offsets whose records need no stand-in, if they are more than `partitions`: see `isSelected`. */
@@ -115,7 +118,9 @@ export async function resolveRange(
   }
   const from = absolute("from", selection.from ?? "earliest", nowMs);
   const until = absolute("until", selection.until ?? "latest", nowMs);
-  const partitions = selectPartitions(selection, description);
+  const ofKey = await partitionsOfKey(context, selection);
+  const partitions = selectPartitions(selection, description) ??
+    ofKey?.partitions ?? [...description.partitions.keys()];
   const bounds: Bounds =
     selection.handledBy === undefined
       ? [from, until]
@@ -154,6 +159,7 @@ export async function resolveRange(
     partitions: ranges,
     // A copy must not bring back a record that retention has deleted.
     ...(bounds[0] === "earliest" && { originals: ranges.map((one) => ({ ...one, from: 0 })) }),
+    ...(ofKey?.isIndexed && { hasKeyIndex: true }),
     ...(timeRange && { timeRange, logEnds: ends }),
     isolation,
     withheld: hasOpenTransaction
@@ -204,13 +210,22 @@ export async function withoutExpired<Range extends LogRange>(
   return { originals: range.partitions, ...range, partitions };
 }
 
-function selectPartitions(selection: Selection, description: TopicDescription): readonly number[] {
+/** Finds the partitions that hold the records of a selection's key, if it names one. */
+export async function partitionsOfKey(
+  { varve, signal }: Context,
+  { topic, key }: Selection,
+): Promise<{ readonly partitions: readonly number[]; readonly isIndexed: boolean } | undefined> {
+  return key === undefined ? undefined : varve.raw.partitionsOfKey(topic, encodeUtf8(key), { signal });
+}
+
+/** Returns the partitions that a selection names, if it names any. */
+function selectPartitions(selection: Selection, description: TopicDescription): readonly number[] | undefined {
   const { topic, from, until } = selection;
   const selected = partitionsOfRange(selection.partitions, { from, until });
   if ("problem" in selected) throw new ReplayError("invalid", selected.problem);
   const { partitions } = selected;
   const all = [...description.partitions.keys()];
-  if (partitions === undefined) return all;
+  if (partitions === undefined) return undefined;
   if (partitions.length === 0) throw new ReplayError("invalid", "the list of partitions is empty");
   const unknown = partitions.find((partition) => !all.includes(partition));
   if (unknown !== undefined)

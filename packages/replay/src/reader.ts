@@ -21,6 +21,11 @@ export interface FetchedSlice extends Slice {
   readonly records: ConsumedBatch;
 }
 
+export interface ReadContext extends Context {
+  /** If set, the records of other keys are not read. */
+  readonly onlyKey?: Uint8Array | undefined;
+}
+
 interface ReadOptions {
   readonly partitionMaxBytes?: number | undefined;
   /** Whether fetch buffers are reused, so that records are valid only until the next fetch is requested. */
@@ -28,7 +33,7 @@ interface ReadOptions {
 }
 
 export async function* readRange(
-  context: Context,
+  context: ReadContext,
   range: LogRange,
   { partitionMaxBytes, reusesBuffers }: ReadOptions = {},
 ): AsyncGenerator<FetchedSlice> {
@@ -64,13 +69,13 @@ export function endsOf({ partitions }: LogRange): Map<number, number> {
 }
 
 export function consume(
-  { varve }: Context,
+  { varve, onlyKey: key }: ReadContext,
   { topic, partitions, isolation }: LogRange,
   partitionMaxBytes?: number,
 ): Consumer {
   const assignments = nonEmpty(partitions).map(({ partition, from }) => ({ topic, partition, from: { offset: from } }));
   // The range is already committed, so a long poll would only delay a resumed partition.
-  return varve.consume(assignments, { isolation, partitionMaxBytes, maxWaitMs: 20, includeRedriven: true });
+  return varve.consume(assignments, { isolation, key, partitionMaxBytes, maxWaitMs: 20, includeRedriven: true });
 }
 
 /**

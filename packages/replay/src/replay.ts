@@ -43,6 +43,7 @@ export async function identifyReplay(context: Context, spec: ReplaySpec, options
   // The default adds nothing, so that checkpoints written without this option are still found.
   if (spec.isolation !== undefined && spec.isolation !== "read-committed") identity.push(spec.isolation);
   if (spec.handledBy !== undefined) identity.push({ group: spec.handledBy });
+  if (spec.key !== undefined) identity.push(`key ${spec.key}`);
   const idOf = (parts: readonly unknown[]) => new Hash().text(JSON.stringify(parts)).value.toString(16);
   const lookup = { ...context, spec, ports, source, target, specId: idOf(identity) };
   const location = await locateState(lookup, idOf([clusterId, ...identity]));

@@ -1,26 +1,48 @@
 // Decides which records between a range's offsets are selected. Every reader of a selection asks `isSelected`.
 
 import { ConsumerRecord, type DecodedRecord, InvalidRecordError, type Topic } from "@varve/client";
-import { isInTimeRange, type Offset, queueHeaders } from "@varve/model";
+import { encodeUtf8, isInTimeRange, isSameList, type Offset, queueHeaders } from "@varve/model";
 import { consumerGroupHeader, isRedrivenCopy, redrivenFrom } from "@varve/record";
 import type { Context, ReplayOptions } from "./context.ts";
+import { ReplayError } from "./error.ts";
 import { compileFilter, type RecordFilter } from "./filter.ts";
 import type { TopicRange } from "./range.ts";
+import type { ReadContext } from "./reader.ts";
 import type { Selection } from "./selection.ts";
 
 export interface SelectionFilter extends RecordFilter {
   /** The typed topic whose values the filter tests, if the selection names one. */
   readonly typedTopic?: Topic | undefined;
+  /** The only key that passes. `matches` does not test it. */
+  readonly key?: Uint8Array | undefined;
 }
 
-/** Compiles a selection's `where`, if it has one. */
+/** Compiles a selection's `key` and `where`, if it has either. */
 export async function filterOf(
-  { where, typedTopic }: Selection,
+  { key, where, typedTopic }: Selection,
   options: Pick<ReplayOptions, "compileFilter">,
 ): Promise<SelectionFilter | undefined> {
-  if (where === undefined) return undefined;
-  const filter = await (options.compileFilter ?? compileFilter)(where);
-  return typedTopic === undefined || filter.needs?.value === undefined ? filter : { ...filter, typedTopic };
+  if (key !== undefined && typeof key !== "string") throw new ReplayError("invalid", "key must be a string");
+  if (where === undefined) return key === undefined ? undefined : withKey(everyRecord, key);
+  const compiled = await (options.compileFilter ?? compileFilter)(where);
+  const filter =
+    typedTopic === undefined || compiled.needs?.value === undefined ? compiled : { ...compiled, typedTopic };
+  return key === undefined ? filter : withKey(filter, key);
+}
+
+const everyRecord: RecordFilter = {
+  matches: () => true,
+  failures: { notJson: 0, missingField: 0, otherError: 0 },
+  warning: () => undefined,
+};
+
+function withKey(filter: SelectionFilter, key: string): SelectionFilter {
+  return { ...filter, key: encodeUtf8(key) };
+}
+
+/** Returns the context for a read that needs only the selected records, so that a key index can skip the others. */
+export function selectedOnly(reader: Reader, { hasKeyIndex }: TopicRange): ReadContext {
+  return hasKeyIndex ? { ...reader, onlyKey: reader.filter?.key } : reader;
 }
 
 /** Warns if the filter has skipped records that it could not evaluate. */
@@ -77,6 +99,7 @@ function passes(
   if (!isInTimeRange(timeRange, record.timestamp)) return false;
   if (filter === undefined) return true;
   const { partition, offset, timestamp, key, value } = record;
+  if (filter.key !== undefined && (key === null || !isSameList(key, filter.key))) return false;
   const matches = (decoded?: DecodedRecord) =>
     filter.matches(partition, { offset, timestamp, key, value, headers: () => record.headers }, decoded);
   const decoding = filter.needs && varve.admin.schemas.decoder.decode(record, filter.needs, readMs, signal);

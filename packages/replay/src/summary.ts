@@ -28,8 +28,8 @@ export interface ReplayProgress extends Readonly<ReplayCounts>, Pick<RangeSummar
 
 /** Returns the fields of a spec that choose its records. They hold no secret, so plans and checkpoints show them. */
 export function selectionIn(spec: Selection): Selection {
-  const { topic, from, until, handledBy, partitions, where, isolation, skipExpired } = spec;
-  return { topic, from, until, handledBy, partitions, where, isolation, skipExpired };
+  const { topic, from, until, handledBy, partitions, key, where, isolation, skipExpired } = spec;
+  return { topic, from, until, handledBy, partitions, key, where, isolation, skipExpired };
 }
 
 export function summarize(

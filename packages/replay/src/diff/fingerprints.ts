@@ -6,7 +6,7 @@ import type { Context } from "../context.ts";
 import { Hash } from "../hash.ts";
 import type { TopicRange } from "../range.ts";
 import { batchesOfProducer, readRange } from "../reader.ts";
-import { isSelected, type SelectionFilter } from "../selector.ts";
+import { isSelected, type SelectionFilter, selectedOnly } from "../selector.ts";
 
 export interface Side {
   readonly range: TopicRange;
@@ -47,7 +47,8 @@ export async function* readFingerprints(
   timestamps: boolean,
 ): AsyncGenerator<Fingerprint[]> {
   const reader = { ...context, filter };
-  for await (const { partition, records, nextOffset } of readRange(context, range, { partitionMaxBytes: fetchBytes })) {
+  const slices = readRange(selectedOnly(reader, range), range, { partitionMaxBytes: fetchBytes });
+  for await (const { partition, records, nextOffset } of slices) {
     const isWanted = producerId === undefined ? undefined : writtenBy(records.bytes, producerId);
     const fingerprints: Fingerprint[] = [];
     const readMs = context.varve.raw.ports.clock.monotonicMs();

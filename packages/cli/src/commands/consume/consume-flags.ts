@@ -30,6 +30,12 @@ export const consumeFlags = {
     value: "id",
     about: "Join this consumer group and commit what was written; committed offsets override --from",
   },
+  key: {
+    kind: "text",
+    short: "k",
+    value: "key",
+    about: "Only the records with this key; reads only its partitions, through the key index if there is one",
+  },
   where: {
     kind: "text",
     short: "w",

@@ -6,7 +6,7 @@ import { withCluster } from "../../connecting/connection.ts";
 import { type Invocation, UsageError } from "../../definition/command.ts";
 import { Progress } from "../../terminal/progress.ts";
 import { grouped, printable } from "../../terminal/table.ts";
-import { type ConsumeFlags, describeLog, offsetIn, parseRange, planPasses, type Range } from "./range.ts";
+import { type ConsumeFlags, describeLog, narrowToKey, offsetIn, parseRange, planPasses, type Range } from "./range.ts";
 import { TopicPrinter } from "./topic-printer.ts";
 
 export async function run(invocation: Invocation<ConsumeFlags>): Promise<number> {
@@ -15,15 +15,18 @@ export async function run(invocation: Invocation<ConsumeFlags>): Promise<number>
   const topic = args[0]!;
   if (group !== undefined && partition.length > 0)
     throw new UsageError(["--partition cannot be combined with --group, which assigns the partitions"]);
+  if (group !== undefined && flags.key !== undefined)
+    throw new UsageError(["--key cannot be combined with --group, which would commit the other keys' records unread"]);
   if (flags.decode && flags.format === "exact")
     throw new UsageError(["--decode cannot be combined with --format exact, which prints the stored bytes"]);
-  const range = parseRange(flags, Date.now());
+  const given = parseRange(flags, Date.now());
   const filter =
     flags.where === undefined ? undefined : await (await import("@varve/replay")).compileFilter(flags.where);
   const printer = new TopicPrinter(invocation, topic, filter);
   const { totals } = printer;
   return withCluster({ ...invocation, isStreaming: true, rack: flags.rack }, async (varve) => {
     const { partitions } = await varve.admin.describeTopic(topic, { signal });
+    const range = await narrowToKey(varve, topic, given, flags, signal);
     const passes = await planPasses(varve, topic, range, flags, signal);
     if (group !== undefined && range.from !== "earliest" && !quiet) {
       const offsets = await varve.admin.groups.offsets(group, { topics: [topic], signal });
@@ -45,7 +48,10 @@ export async function run(invocation: Invocation<ConsumeFlags>): Promise<number>
     if (!flags.follow && totals.records !== flags.count && flags.isolation !== "read-uncommitted")
       await sayHeld(invocation, varve, range.partitions ?? partitions.map((item) => item.partition), range);
     if (quiet) return 0;
-    if (totals.scanned === 0 && flags.until !== undefined && group === undefined) {
+    if (totals.scanned === 0 && flags.key !== undefined) {
+      const searched = range.partitions === undefined ? topic : `${topic}-${range.partitions.join(",")}`;
+      say(`varve: ${searched} has no record with this key in the range`);
+    } else if (totals.scanned === 0 && flags.until !== undefined && group === undefined) {
       say(
         `varve: no records lie between ${flags.from} and ${flags.until}: ${await describeLog(varve, topic, range.partitions, signal)}`,
       );

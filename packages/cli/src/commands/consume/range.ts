@@ -3,6 +3,7 @@
 import { ClusterError, type Isolation, type PartitionOffset, type Place, type Until, type Varve } from "@varve/client";
 import {
   boundIn,
+  encodeUtf8,
   isPartitionOffsets,
   type PartitionOffsets,
   partitionsOfRange,
@@ -60,6 +61,19 @@ export function parseRange(flags: FlagValues<ConsumeFlags>, nowMs: number): Rang
   if (isReversed) throw new UsageError([`the range is empty: --until ${flags.until} is before --from ${flags.from}`]);
   const timeRange = flags.group === undefined ? timeRangeOf(from, until) : undefined;
   return { partitions, from, until: until === "latest" ? "end" : until, timeRange };
+}
+
+/** Limits a range to the partitions of --key, unless it names its own. */
+export async function narrowToKey(
+  varve: Varve,
+  topic: string,
+  range: Range,
+  { key, follow }: FlagValues<ConsumeFlags>,
+  signal: AbortSignal,
+): Promise<Range> {
+  if (key === undefined || range.partitions !== undefined) return range;
+  const { partitions, isIndexed } = await varve.raw.partitionsOfKey(topic, encodeUtf8(key), { signal });
+  return isIndexed || !follow ? { ...range, partitions } : range;
 }
 
 /**

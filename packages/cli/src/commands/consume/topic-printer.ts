@@ -14,7 +14,7 @@ import {
   type Varve,
 } from "@varve/client";
 import { forEachDecoded } from "@varve/client/tooling";
-import { boundIn, isInTimeRange, isPartitionOffsets } from "@varve/model";
+import { boundIn, encodeUtf8, isInTimeRange, isPartitionOffsets } from "@varve/model";
 import type { RecordFilter } from "@varve/replay";
 import type { Invocation } from "../../definition/command.ts";
 import { pollUntil } from "../../queries/polling.ts";
@@ -158,6 +158,7 @@ export class TopicPrinter {
           say(`varve: ${topic}-${reset.partition} no longer has offset ${reset.from}; continuing at ${reset.to}`),
       });
     }
+    const keyed = { ...options, key: flags.key === undefined ? undefined : encodeUtf8(flags.key) };
     if (this.#resumeAt !== undefined) {
       // A partition that was added just before the stop has delivered nothing yet.
       const starts = await varve.admin.listOffsets(topic, "earliest", { partitions, signal });
@@ -166,14 +167,14 @@ export class TopicPrinter {
         partition,
         from: { offset: this.#resumeAt!.get(partition) ?? offset! },
       }));
-      return varve.consume(assignments, options);
+      return varve.consume(assignments, keyed);
     }
     const consumer = [from, until].some(isPartitionOffsets)
       ? varve.consume(
           partitions!.map((partition) => ({ topic, partition, ...boundsIn(partition) })),
-          options,
+          keyed,
         )
-      : varve.consume(topic, { ...options, partitions });
+      : varve.consume(topic, { ...keyed, partitions });
     if (stopAtMs !== undefined) {
       await consumer.ready();
       this.#resumeAt = new Map(consumer.assignment.map(({ partition }) => [partition, consumer.position(partition)]));

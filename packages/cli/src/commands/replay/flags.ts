@@ -21,6 +21,7 @@ export const selectionFlags = {
     about: "Select the records that this group handled between the times --from and --until",
   },
   partition: { kind: "text", short: "p", value: "n,…", many: true, about: "Only these partitions" },
+  key: { kind: "text", short: "k", value: "key", about: "Only the records with this key" },
   where: {
     kind: "text",
     value: "expression",

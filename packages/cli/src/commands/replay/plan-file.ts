@@ -18,8 +18,8 @@ export async function readPlan(path: string, signal: AbortSignal): Promise<Repla
   if (text === undefined)
     throw new CommandError("usage", `${printable(inputName(path))} is not UTF-8 or UTF-16 text; save it as UTF-8`);
   const plan = tryParseJson(text) as ReplayPlan | undefined;
-  const { topic, partitions = [], where = "" } = Object(plan?.selection) as Partial<ReplayPlan["selection"]>;
-  if (typeof topic === "string" && Array.isArray(partitions) && typeof where === "string") return plan!;
+  const { topic, partitions = [], key = "", where = "" } = Object(plan?.selection) as Partial<ReplayPlan["selection"]>;
+  if (Array.isArray(partitions) && [topic, key, where].every((text) => typeof text === "string")) return plan!;
   const help = "`varve replay plan … --format json > plan.json` writes one.";
   throw new CommandError("usage", `${printable(inputName(path))} is not the plan of a replay`, { help });
 }

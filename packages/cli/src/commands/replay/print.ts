@@ -19,6 +19,7 @@ export function planSummary(plan: ReplayPlan): string {
     `Replay      ${source} -> ${target}`,
     `Range       ${counted(total, "offset")}${state}`,
     `Bounds      ${printable(boundsText(selection, plan))}`,
+    ...(selection.key === undefined ? [] : [`Key         ${printable(selection.key)}`]),
     ...(selection.where === undefined ? [] : [`Filter      ${printable(selection.where)}`]),
     ...(matches === undefined ? [] : [`Matches     ${counted(matches, "record")}`]),
     ...(repeated === undefined ? [] : [`Repeats     ${repeated} of their keys`]),
@@ -26,6 +27,12 @@ export function planSummary(plan: ReplayPlan): string {
     ...(checkpoint === undefined ? [] : [`Checkpoint  ${checkpoint}`]),
     ...notes.map((note) => `Note        ${note}`),
   ].join("\n");
+}
+
+/** Formats a replay's key and filter as one expression. It is empty without either. */
+export function filterText({ key, where }: Selection): string {
+  if (key === undefined) return where ?? "";
+  return `key == ${JSON.stringify(key)}${where === undefined ? "" : ` && (${where})`}`;
 }
 
 /** Formats a replay's bounds, with the times that they were resolved to, as in `2026-05-01T12:00:00.000Z to end`. */

@@ -7,7 +7,7 @@ import { exitCodes } from "../../failures/exit-codes.ts";
 import { cell, printable, table } from "../../terminal/table.ts";
 import { rethrow } from "./errors.ts";
 import type { stateFlags } from "./flags.ts";
-import { boundsText } from "./print.ts";
+import { boundsText, filterText } from "./print.ts";
 import { stateDirectoryOf } from "./spec.ts";
 
 const heads = "SAVED STATUS SOURCE TARGET RANGE OFFSETS LEFT WRITTEN FILTERED REJECTED FILTER".split(" ");
@@ -30,7 +30,7 @@ function rowOf(replay: ListedReplay): (string | number)[] {
   const { savedAtMs, status, source, target = "unknown", selection, total, remaining, written, filtered } = replay;
   const saved = savedAtMs === undefined ? "unknown" : new Date(savedAtMs).toISOString().replace(/\.\d+/, "");
   const [range, filter] = selection
-    ? [cell(boundsText(selection, replay)), selection.where ?? "-"]
+    ? [cell(boundsText(selection, replay)), filterText(selection) || "-"]
     : ["unknown", "unknown"];
   // The group has a repair's progress, and the checkpoint only its end.
   const progress = status === "unfinished" && target.startsWith("group ") ? ["-", "-"] : [remaining, written];

@@ -10,7 +10,7 @@ import { barOf } from "../../terminal/progress-bar.ts";
 import { counted, grouped, printable, sized } from "../../terminal/table.ts";
 import { rethrowOfRun, throwUnlessResumable } from "./errors.ts";
 import type { PlanFlags, runFlags } from "./flags.ts";
-import { planSummary, progressLine } from "./print.ts";
+import { filterText, planSummary, progressLine } from "./print.ts";
 import { showPlan } from "./replay-plan.ts";
 import { specOf, warnOfRepeatedHeaders } from "./spec.ts";
 
@@ -102,9 +102,8 @@ function resultLine({ plan, written, bytes, filtered, expired, rejected }: Repla
     return `Nothing written: this replay already finished with ${records}. --restart runs it again.`;
   if (plan.repeats !== undefined) return `Repaired: ${plan.target} has finished ${records} again`;
   const parts = [`Replayed ${records} (${sized(bytes)}) to ${plan.target}`];
-  const { where } = plan.selection;
-  if (filtered > 0)
-    parts.push(`${grouped(filtered)} filtered out${where === undefined ? "" : ` by ${printable(where)}`}`);
+  const filter = filterText(plan.selection);
+  if (filtered > 0) parts.push(`${grouped(filtered)} filtered out${filter && ` by ${printable(filter)}`}`);
   if (rejected.length > 0) parts.push(`${grouped(rejected.length)} set aside`);
   if (expired > 0) parts.push(`${grouped(expired)} expired`);
   return parts.join("; ");

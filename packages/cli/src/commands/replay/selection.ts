@@ -26,6 +26,7 @@ export function selectionOf({ args, flags }: Invocation<ReadFlags>): Selection {
     until: parseBound("--until", flags.until),
     handledBy: flags["handled-by"],
     partitions: parsePartitions(flags.partition),
+    key: flags.key,
     where: flags.where,
     isolation: flags.isolation,
     skipExpired: flags["skip-expired"],
