@@ -19,6 +19,8 @@ catalog:
   "@bufbuild/protobuf": 2.17.0
   "@confluentinc/schemaregistry": 1.10.1
   "@electric-sql/pglite": 0.6.4
+  "@event-driven-io/emmett": 0.42.5
+  "@event-driven-io/emmett-postgresql": 0.42.5
   "@fastify/swagger": 9.10.0
   "@fastify/websocket": 11.3.8
   "@google-cloud/pubsub": 6.5.4

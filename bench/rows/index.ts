@@ -14,6 +14,7 @@ import { restProduce, subscribers } from "./gateway.ts";
 import { grayFailures } from "./gray-failures.ts";
 import { groupConsume, groupTakeover, idleGroups } from "./groups.ts";
 import { jobRows } from "./jobs.ts";
+import { keyRows } from "./keys.ts";
 import { limitedKeys } from "./limited-keys.ts";
 import { createPartitions, manyPartitions } from "./many-partitions.ts";
 import { manyQueues } from "./many-queues.ts";
@@ -106,6 +107,7 @@ export const rows: readonly Row[] = [
   queueJavaVersusKafka,
   ...jobRows,
   ...postgresRows,
+  ...keyRows,
   queueCounts,
   queueDrainCounts,
   queueBacklog,
