@@ -9,11 +9,16 @@ const bytesMax = 8_000_000;
 
 export function batchOf(
   values: readonly (string | Uint8Array)[],
-  options: { readonly timestampMs?: number; readonly codec?: Codec; readonly producer?: BatchProducer } = {},
+  options: {
+    readonly timestampMs?: number;
+    readonly codec?: Codec;
+    readonly producer?: BatchProducer;
+    readonly key?: Uint8Array;
+  } = {},
 ): Buffer {
-  const { timestampMs = Date.now(), codec = "none", producer } = options;
+  const { timestampMs = Date.now(), codec = "none", producer, key = null } = options;
   const builder = new BatchBuilder({ bytesTarget: bytesMax, bytesMax }, nodeCompression);
-  for (const value of values) builder.append(timestampMs, null, value);
+  for (const value of values) builder.append(timestampMs, key, value);
   return Buffer.from(builder.finish({ codec, producer }));
 }
 

@@ -32,6 +32,7 @@ test("lists the services of the client listener", () => {
     "Exchanges",
     "Groups",
     "Jobs",
+    "Keys",
     "Queues",
     "Records",
     "Schedules",

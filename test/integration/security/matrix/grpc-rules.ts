@@ -16,6 +16,13 @@ const { signal } = new AbortController();
 const ignored = { ready() {}, closed() {} };
 const start = toOffset(0);
 const offsetsOf = ({ id }: Target) => [{ id, offset: start, leaderEpoch: undefined, metadata: "changed" }];
+const key = Uint8Array.of(1);
+const keyRequest = <Entry>(id: Target["id"], entry: Entry) => ({
+  id,
+  leaderEpoch: undefined,
+  maxWaitMs: 1_000,
+  entries: [entry],
+});
 const partitionsOf = ({ topicId }: Target) => [{ topicId, partitions: [0] }];
 
 export const bystanderAcl = ({ topic }: Target): Acl => ({
@@ -122,6 +129,23 @@ export const grpcRules: Rules<GrpcClient> = {
           },
           resolve,
         ),
+      ),
+  },
+  "Keys/ReadKeys": {
+    needs: ["read topic"],
+    call: ({ keys }, { id }) =>
+      keys.readKeys(keyRequest(id, { key, after: undefined, limit: 1, isLatest: false, follows: false }), signal),
+  },
+  "Keys/AppendKeys": {
+    needs: ["write topic"],
+    call: ({ keys }, { id }) =>
+      keys.appendKeys(
+        keyRequest(id, {
+          batch: batchOf(["record"], { key }),
+          after: { offset: start, epoch: -1 },
+          isUnconditional: false,
+        }),
+        signal,
       ),
   },
 

@@ -20,6 +20,7 @@ const services: ReadonlySet<string> = new Set([
   "varve.v1.Transactions",
   "varve.v1.Queues",
   "varve.v1.Jobs",
+  "varve.v1.Keys",
   "varve.v1.Schedules",
   "varve.v1.Connections",
   "varve.v1.Exchanges",
