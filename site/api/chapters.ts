@@ -43,6 +43,7 @@ const guideChapters: readonly Chapter[] = [
   { name: "jobs", title: "Job handles and requests", guide: "jobs.md", holds: /jobs\/(handles|request-reply)/ },
   { name: "schedules", title: "Schedules", guide: "schedules.md", holds: /schedule/ },
   { name: "transactions", title: "Transactions", guide: "transactions.md", holds: /transaction|pipeline/ },
+  { name: "keys", title: "A log per key", guide: "keys.md", holds: /log\/keys\// },
   { name: "schemas", title: "Schemas", guide: "schemas.md", holds: /\/schemas|registry-codec/ },
   { name: "security", title: "Users, ACLs and quotas", guide: "security.md", holds: /security|acl|quota/ },
   { name: "copies", title: "Backups and mirrors", guide: "backup.md", holds: /backup|mirror|archive/ },

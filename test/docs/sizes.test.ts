@@ -17,8 +17,8 @@ test("no guide has more than 12,000 bytes", () => {
   expect(guides.filter((page) => bytesOf(page) > 12_000).map((page) => `${page}: ${bytesOf(page)}`)).toEqual([]);
 });
 
-test("the guides have at most 300,000 bytes in total", () => {
-  expect(guides.reduce((sum, page) => sum + bytesOf(page), 0)).toBeLessThanOrEqual(300_000);
+test("the guides have at most 320,000 bytes in total", () => {
+  expect(guides.reduce((sum, page) => sum + bytesOf(page), 0)).toBeLessThanOrEqual(320_000);
 });
 
 test("only the guide to upgrading mentions feature levels", () => {
