@@ -221,6 +221,26 @@ test("a follower gets each record once and at once, through a failover, and resu
   expect((await run(chat.follow({ after: seen[1]!.version }).next())).value!.text()).toBe("2");
 });
 
+test("a retried step streams its output once, since its reset record stops the stale attempt", async () => {
+  await using world = await keyWorld();
+  const { varve, run } = world;
+  const output = varve.key("t", "step");
+  async function attempt() {
+    let { version } = await run(output.append({ value: "reset" }));
+    return async (value: string) => {
+      ({ version } = await run(output.append({ value }, { ifUnchanged: version })));
+    };
+  }
+  const stale = await attempt();
+  await stale("Hel");
+  const current = await attempt();
+  await expect(stale("lo")).rejects.toThrow(ConflictError);
+  await current("Hi");
+  await expect(stale("lo")).rejects.toThrow(ConflictError);
+  await current("!");
+  expect(await world.values("step")).toEqual(["reset", "Hel", "reset", "Hi", "!"]);
+});
+
 test("appends that nothing awaits keep their order, and closing the client waits for them", async () => {
   await using world = await keyWorld({ brokers: 3 });
   const writer = await world.connect();

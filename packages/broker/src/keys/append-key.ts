@@ -23,10 +23,11 @@ import { KeySearch } from "./key-search.ts";
 
 /** How long an append waits for its own commit, or for that of the record that it has lost to. */
 const commitMsMax = 30_000;
-const overtaken: Failure = { code: "OFFSET_NOT_AVAILABLE", message: "the key was written while its append waited" };
+const overtaken: Failure = { code: "OFFSET_NOT_AVAILABLE", message: "the key has records that are yet to be checked" };
 
 /** @throws {ClusterError} @throws {DiskError} */
-export async function appendKey(call: KeyCall, { batch, after, isUnconditional }: KeyAppend): Promise<KeyAppendResult> {
+export async function appendKey(call: KeyCall, entry: KeyAppend): Promise<KeyAppendResult> {
+  const { batch, after } = entry;
   const { context, partition, leadership, index } = call;
   const { log, id } = partition;
   const key = keyOf(call, batch);
@@ -51,32 +52,37 @@ export async function appendKey(call: KeyCall, { batch, after, isUnconditional }
         throw new ClusterError(result.failure.code, result.failure.message, result.failure);
       call.checkLeader();
     }
-    let first: { readonly end: number; readonly isOwn: boolean } | undefined;
-    const search = new KeySearch(call, {
-      key,
-      from: checked,
-      until: log.logEnd,
-      wants: isUnconditional ? (stored) => isSameAppend(stored, batch) : undefined,
-      found(_, stored) {
-        first = { end: lastOffsetOf(stored, 0) + 1, isOwn: isSameAppend(stored, batch) };
-        return "end after";
-      },
+    const { first, obstacle, reached } = await call.searches.run(() => {
+      // Without a limit, a busy key or a long history would keep the call going. The client retries this entry alone.
+      if (call.isLate && call.readBytes > 0) throw errorOf(overtaken);
+      return findFirst(call, key, checked, entry);
     });
-    await search.run();
     if (first !== undefined) {
       const isUncertain = !first.isOwn && !isComplete();
       // Until then the record may be lost, and the loser's next read would not see it.
       await committed(call, first.end);
       return { next: first.isOwn ? call.positionAt(first.end) : undefined, isUncertain };
     }
-    const { obstacle, reached } = search;
-    const onProgress = (wake: () => void) => index.watch(undefined, wake);
-    // Without progress, the index has yet to be loaded.
-    const isStuck = reached === checked && !index.surelyLacks(hash, checked);
-    if ((obstacle !== undefined || isStuck) && !(await call.wait(obstacle?.onChange ?? onProgress)))
-      throw obstacle?.error ?? new ClusterError("OFFSET_NOT_AVAILABLE", `${call.name}: its key index is being built`);
+    if (obstacle !== undefined && !(await call.wait(obstacle.onChange))) throw obstacle.error;
     checked = reached;
   }
+}
+
+/** Looks up the first batch from `from` on that decides an append: its own, or any if it has a condition. */
+async function findFirst(call: KeyCall, key: Uint8Array, from: number, { batch, isUnconditional }: KeyAppend) {
+  let first: { readonly end: number; readonly isOwn: boolean } | undefined;
+  const search = new KeySearch(call, {
+    key,
+    from,
+    until: call.partition.log.logEnd,
+    wants: isUnconditional ? (stored) => isSameAppend(stored, batch) : undefined,
+    found(_, stored) {
+      first = { end: lastOffsetOf(stored, 0) + 1, isOwn: isSameAppend(stored, batch) };
+      return "end after";
+    },
+  });
+  await search.run();
+  return { first, obstacle: search.obstacle, reached: search.reached };
 }
 
 /** Returns the key of a batch's records. @throws {ClusterError} unless the batch is fit for a conditional append. */

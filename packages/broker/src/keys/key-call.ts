@@ -4,12 +4,14 @@ import type { KeyPosition } from "@varve/api";
 import { epochBefore, type LogKeys } from "@varve/log";
 import { ClusterError, errorOf, getOrInsert, type Offset, throwIfFailed } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
-import { onAbort } from "@varve/runtime";
+import { onAbort, Semaphore, TimeSlicer } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import type { SharedBarrier } from "./shared-barrier.ts";
 
 /** The size of a call's records. Only its first record may exceed it. */
 const responseBytesMax = 4_194_304;
+/** The most entries of one call that read the log at once. */
+const searchesMax = 8;
 
 type Unsubscribe = () => void;
 /** Calls `wake` at some event, until the result is called. */
@@ -34,6 +36,12 @@ export class KeyCall {
   readonly leadership: Leadership;
   readonly index: LogKeys;
   readonly signal: AbortSignal;
+  /** A search holds a permit, since it holds a batch in memory. */
+  readonly searches: Semaphore = new Semaphore(searchesMax);
+  /** Shared, because many short searches of cached batches would otherwise never yield. */
+  readonly slicer: TimeSlicer;
+  /** How much of the log the call's searches have read. */
+  readBytes = 0;
   readonly #barrier: SharedBarrier;
   readonly #deadlineMs: number;
   #responseBytes = 0;
@@ -44,12 +52,18 @@ export class KeyCall {
     this.leadership = options.leadership;
     this.index = options.index;
     this.signal = options.signal;
+    this.slicer = new TimeSlicer(options.context.clock);
     this.#barrier = options.barrier;
     this.#deadlineMs = options.context.clock.monotonicMs() + options.maxWaitMs;
   }
 
   get name(): string {
     return `${this.partition.topicName}-${this.partition.id.partition}`;
+  }
+
+  /** Whether the call's `maxWaitMs` has passed. */
+  get isLate(): boolean {
+    return this.context.clock.monotonicMs() > this.#deadlineMs;
   }
 
   /** Counts a record of the response. @returns false if it does not fit. */

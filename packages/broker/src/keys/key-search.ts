@@ -1,7 +1,7 @@
 // Finds one key's records in a range of a partition: the index names batches, and their keys are then compared.
 
 import type { KeyRecord } from "@varve/api";
-import type { UnindexedRange } from "@varve/log";
+import type { ProducerState, UnindexedRange } from "@varve/log";
 import { ClusterError, errorOf, isSameList, type Offset, type Steps } from "@varve/model";
 import {
   attributesOf,
@@ -18,17 +18,19 @@ import {
   producerIdOf,
   RecordReader,
 } from "@varve/record";
-import { releaseAll, runInSteps, TimeSlicer } from "@varve/runtime";
+import { releaseAll, runInSteps } from "@varve/runtime";
 import { isDenseAt } from "../local-logs/skip-to-key.ts";
 import { corruptionFailure } from "../local-logs/unreadable.ts";
 import type { KeyCall, Subscribe } from "./key-call.ts";
 
 const denseReadBytes = 131_072;
-/** A page ends once this much of the log was read for it. Each record costs its whole batch. */
-const readBytesMax = 33_554_432;
+/** A forward search ends once it has read this much of the log. Each record costs its whole batch. */
+export const readBytesMax = 33_554_432;
 /** A record with more headers is no copy that a redrive has written. */
 const redriveHeadersMax = 10_000;
 const verified = { verify: false };
+
+type IsTransaction = (open: ProducerState) => boolean;
 
 export interface SearchOptions {
   readonly key: Uint8Array;
@@ -50,7 +52,7 @@ export interface Obstacle {
   readonly onChange: Subscribe;
 }
 
-/** One pass over a range. It skips aborted records, and the copies that a redrive has written for one queue. */
+/** One pass over a range, which needs one of the call's permits. It skips aborted records, and the copies that a redrive has written for one queue. */
 export class KeySearch {
   /** The offset up to which the range is searched, or down to which if that is backward. */
   reached: number;
@@ -76,9 +78,9 @@ export class KeySearch {
    */
   async run(): Promise<void> {
     const { key, from, until, isBackward = false } = this.#options;
-    const { index, context } = this.#call;
+    const { index, slicer } = this.#call;
     const hash = keyHashOf(key);
-    const slicer = new TimeSlicer(context.clock);
+    this.#call.checkLeader();
     while (!this.#isOver && this.reached !== (isBackward ? from : until)) {
       const found = await (isBackward
         ? index.find(hash, from, this.reached, true)
@@ -110,7 +112,7 @@ export class KeySearch {
     if (read.kind === "damaged") throw errorOf(corruptionFailure(context, partition.id, read));
     // Retention or compaction has removed the record.
     if (read.kind === "out-of-range" || read.byteLength === 0) return start + 1;
-    this.#readBytes += read.byteLength;
+    this.#countRead(read.byteLength);
     const filter = new CommittedFilter(read.aborted);
     let next = start;
     try {
@@ -118,15 +120,14 @@ export class KeySearch {
         for (let at = 0; at < chunk.length && !this.#isOver; at += batchSize(chunk, at)) {
           const batch = chunk.subarray(at, at + batchSize(chunk, at));
           const isDropped = filter.drops(batch, 0);
-          const first = next;
-          if (isBackward) next = start + 1;
-          else while (next < offsets.length && offsets[next]! <= lastOffsetOf(batch, 0)) next++;
-          if (isDropped || next === first || offsets[next - 1]! < baseOffsetOf(batch, 0)) continue;
-          if (this.#options.wants?.(batch) === false) continue;
-          const isUndecided =
-            isTransactional(attributesOf(batch, 0)) &&
-            open.some((one) => one.id === producerIdOf(batch, 0) && one.transactionStart <= baseOffsetOf(batch, 0));
-          await runInSteps(context.clock, this.#visit(batch, offsets[first]!, offsets[next - 1]!, isUndecided));
+          const [base, end] = [baseOffsetOf(batch, 0), lastOffsetOf(batch, 0) + 1];
+          const passed = next;
+          while (next < offsets.length && (isBackward ? offsets[next]! >= base : offsets[next]! < end)) next++;
+          if (isDropped || next === passed || this.#options.wants?.(batch) === false) continue;
+          const [first, last] = (isBackward ? [next - 1, passed] : [passed, next - 1]).map((one) => offsets[one]!);
+          const isThis = (one: ProducerState) => one.id === producerIdOf(batch, 0) && one.transactionStart! <= base;
+          const isUndecided = isTransactional(attributesOf(batch, 0)) && open.some(isThis);
+          await runInSteps(context.clock, this.#visit(batch, first!, last!, isUndecided ? isThis : undefined));
         }
       }
     } finally {
@@ -136,14 +137,23 @@ export class KeySearch {
     return Math.max(next, start + 1);
   }
 
-  /** Passes on the key's records in a batch, from the offset `first` to `last`. */
-  *#visit(batch: Uint8Array, first: number, last: number, isUndecided: boolean): Steps<void> {
+  /**
+   * Passes on the key's records in a batch, from the offset `first` to `last`. A backward search gets only the last.
+   * @param undecided recognizes the batch's transaction, if that is open.
+   */
+  *#visit(batch: Uint8Array, first: number, last: number, undecided: IsTransaction | undefined): Steps<void> {
     const reader = this.#reader;
-    const { key, found } = this.#options;
+    const { key, found, isBackward } = this.#options;
     const { topicId } = this.#call.partition.id;
     reader.open(batch, 0, verified);
-    this.#readBytes += Math.max(0, reader.decompressedBytes - batch.length);
+    this.#countRead(Math.max(0, reader.decompressedBytes - batch.length));
     reader.skipBelow(first);
+    const passOn = (record: KeyRecord) => {
+      if (undecided !== undefined) this.#onUndecided(record.offset, undecided);
+      const verdict = undecided === undefined ? found(record, batch) : "end before";
+      if (verdict !== "go on") this.#endAt(verdict === "end after" ? record.offset + 1 : record.offset);
+    };
+    let latest: KeyRecord | undefined;
     yield* reader.scan(() => {
       const { offset } = reader;
       if (offset < first || offset > last || reader.keyLength !== key.length || !isSameList(reader.key!, key))
@@ -157,11 +167,17 @@ export class KeySearch {
         timestampMs: reader.timestamp,
         content,
       };
-      if (isUndecided) this.#onUndecided(offset);
-      const verdict = isUndecided ? "end before" : found(record, batch);
-      if (verdict !== "go on") this.#endAt(verdict === "end after" ? offset + 1 : offset);
+      // The reader reuses its window.
+      if (isBackward) latest = { ...record, content: content.slice() };
+      else passOn(record);
       return this.#isOver || offset >= last;
     });
+    if (latest !== undefined) passOn(latest);
+  }
+
+  #countRead(bytes: number): void {
+    this.#readBytes += bytes;
+    this.#call.readBytes += bytes;
   }
 
   #endAt(offset: number): void {
@@ -169,9 +185,16 @@ export class KeySearch {
     this.#isOver = true;
   }
 
-  #onUndecided(offset: number): void {
-    const message = `${this.#call.name}: the key has a record of an open transaction, at offset ${offset}`;
-    this.obstacle = { error: new ClusterError("OFFSET_NOT_AVAILABLE", message), onChange: this.#call.onCommit };
+  #onUndecided(offset: number, isTransaction: IsTransaction): void {
+    const { partition, onCommit, name } = this.#call;
+    const onChange: Subscribe = (wake) => {
+      const wakeIfEnded = () => [...partition.log.openTransactions()].some(isTransaction) || wake();
+      // It may have ended while its batch was read.
+      wakeIfEnded();
+      return onCommit(wakeIfEnded);
+    };
+    const message = `${name}: the key has a record of an open transaction, at offset ${offset}`;
+    this.obstacle = { error: new ClusterError("OFFSET_NOT_AVAILABLE", message), onChange };
   }
 
   #onUnindexed({ from, corruption }: UnindexedRange): void {

@@ -1,6 +1,6 @@
 // Serves the keys of topics with `key.index`, and reports the indexes' memory and health.
 
-import type { KeyApi, KeyPage, KeyRequest, Outcome } from "@varve/api";
+import type { KeyApi, KeyRequest, Outcome } from "@varve/api";
 import { ClusterError, errorOf, type Failure, throwIfFailed } from "@varve/model";
 import { resourceHolder } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
@@ -11,8 +11,6 @@ import { KeyCall } from "./key-call.ts";
 import { readKey } from "./read-key.ts";
 import { SharedBarrier } from "./shared-barrier.ts";
 
-/** The most entries of one call that are read at once. */
-const readLanes = 8;
 /** An index that has been incomplete for this long is reported. */
 const behindMsMax = 10_000;
 
@@ -73,13 +71,7 @@ export function createKeys(context: BrokerContext): KeyApi {
       const { entries } = request;
       if (entries.some(({ follows }) => !follows)) throwIfFailed(await barrier.pass(signal));
       const call = open(request, signal);
-      const outcomes: Outcome<KeyPage>[] = [];
-      const pending = entries.entries();
-      const lane = async () => {
-        for (const [at, entry] of pending) outcomes[at] = await settled(readKey(call, entry), signal);
-      };
-      await Promise.all(Array.from({ length: Math.min(readLanes, entries.length) }, lane));
-      return outcomes;
+      return Promise.all(entries.map((entry) => settled(readKey(call, entry), signal)));
     },
     async appendKeys(request, signal) {
       const call = open(request, signal);

@@ -1,11 +1,11 @@
 // Reads a page of one key's committed records, or its last one.
 
-import type { KeyPage, KeyRead, KeyRecord } from "@varve/api";
+import type { KeyPage, KeyPosition, KeyRead, KeyRecord } from "@varve/api";
 import { ClusterError, errorOf, topicConfigTable } from "@varve/model";
 import { keyHashOf, partitionForKey } from "@varve/record";
 import { unknownEndFailure } from "../local-logs/unknown-end.ts";
 import type { KeyCall, Subscribe } from "./key-call.ts";
-import { KeySearch, type Obstacle } from "./key-search.ts";
+import { KeySearch, type Obstacle, readBytesMax } from "./key-search.ts";
 
 const pageBytesTarget = 1_048_576;
 /** What a record takes in a response and in memory, besides its content. */
@@ -26,8 +26,11 @@ export async function readKey(call: KeyCall, read: KeyRead): Promise<KeyPage> {
     }
     const end = Math.max(leadership.highWatermark, after?.offset ?? 0);
     if (after !== undefined && !call.has(after)) await failAsLost(call, after.offset);
-    const { page, obstacle } = await readPage(call, { ...read, after }, end);
+    const start = after ?? call.positionAt(Math.min(end, partition.log.logStart));
+    const { page, obstacle } = await call.searches.run(() => readPage(call, read, start, end));
     if (after !== undefined && !call.has(after)) await failAsLost(call, after.offset);
+    // Retention may have deleted records from the middle of what was read.
+    if (start.offset < Math.min(end, partition.log.logStart)) continue;
     // A compaction may have removed a record in favour of one beyond the end that was searched.
     if (partition.log.cleaning.targetOffset > end && leadership.highWatermark > end) continue;
     if (page.records.length > 0) return page;
@@ -51,16 +54,19 @@ export async function readKey(call: KeyCall, read: KeyRead): Promise<KeyPage> {
 
 async function readPage(
   call: KeyCall,
-  { key, after, limit, isLatest }: KeyRead,
+  { key, limit, isLatest }: KeyRead,
+  start: KeyPosition,
   until: number,
 ): Promise<{ readonly page: KeyPage; readonly obstacle?: Obstacle | undefined }> {
   const records: KeyRecord[] = [];
   if (limit === 0) return { page: { records, next: call.positionAt(until), more: false } };
+  // A call's other keys have read enough, so this one has to ask again.
+  if (call.readBytes >= readBytesMax) return { page: { records, next: start, more: true } };
   let bytes = 0;
   let isFull = false;
   const search = new KeySearch(call, {
     key,
-    from: after?.offset ?? Math.min(until, call.partition.log.logStart),
+    from: start.offset,
     until,
     isBackward: isLatest,
     found(record) {

@@ -4,6 +4,7 @@ export { ballastBytes } from "./deferral/ballast-file.ts";
 export { deferredBytesMax } from "./deferral/deferred-writes.ts";
 export { HighWatermarkCheckpoint } from "./directory/high-watermark-checkpoint.ts";
 export { DataDirectoryError, type DataDirectoryProblem, identityFile } from "./directory/identity.ts";
+export { keyIndexLimits } from "./keys/entry-buffer.ts";
 export { epochBefore } from "./keys/run-set.ts";
 export * from "./log.ts";
 export type * from "./log-keys.ts";

@@ -4,8 +4,12 @@ import { encodeUtf8 } from "@varve/model";
 import { BatchBuilder, keyHashOf, RecordReader } from "@varve/record";
 import { sleep } from "@varve/runtime";
 import { Random } from "@varve/sim";
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { keyIndexLimits } from "../src/keys/entry-buffer.ts";
 import { runsToMerge } from "../src/keys/merge-runs.ts";
+import { Run } from "../src/keys/run-file.ts";
+import { RunSet } from "../src/keys/run-set.ts";
+import { Upkeep } from "../src/keys/upkeep.ts";
 import { JournaledLog } from "../src/partition-log/journaled-log.ts";
 import { append, at, durable, machine, open, partition, topicConfig } from "./harness.ts";
 import { scriptCompression } from "./history/batches.ts";
@@ -130,6 +134,98 @@ test("full buffers become runs, which merge, and a restart reads only what follo
     const log = (await open(ports, options)).get(partition(0))!;
     expect(await lookUp(ports, log, "k7")).toEqual([7, 50_007, 100_007]);
     expect(Math.min(...read.mock.calls.map(([from]) => from))).toBe(4 * 32_768);
+  });
+});
+
+function lowerLimits(limits: Partial<typeof keyIndexLimits>) {
+  const original = { ...keyIndexLimits };
+  Object.assign(keyIndexLimits, limits);
+  onTestFinished(() => void Object.assign(keyIndexLimits, original));
+}
+
+test("a merge that a shutdown interrupts hides no key after the restart", async () => {
+  lowerLimits({ bufferEntriesMax: 10 });
+  const under = machine();
+  const keys = Array.from({ length: 50 }, (_, number) => `k${number}`);
+  await under.run(async (ports) => {
+    const store = await open(ports, options);
+    const log = await store.create(partition(0), "accounts", config);
+    await append(log, batchOf(keys));
+    await log.sync();
+    await sleep(ports.clock, 1_000);
+    const { readPages } = Run.prototype;
+    const merging = Promise.withResolvers<void>();
+    using _ = vi.spyOn(Run.prototype, "readPages").mockImplementation(async function (this: Run, first, count) {
+      merging.resolve();
+      await sleep(ports.clock, 1_000);
+      return readPages.call(this, first, count);
+    });
+    log.noteHighWatermark(log.durableEnd);
+    await (log as JournaledLog).retain(0);
+    await merging.promise;
+    await store.close();
+  });
+  under.kill("process");
+  await under.run(async (ports) => expectComplete(ports, (await open(ports, options)).get(partition(0)), keys));
+});
+
+test("a rebuild stops when a truncation removes the records that it has yet to read", async () => {
+  await machine().run(async (ports) => {
+    let logEnd = 100;
+    const read = vi.fn(async () => {
+      if (read.mock.calls.length > 10) throw new Error("the rebuild spins");
+      logEnd = 0;
+      return { kind: "out-of-range" };
+    });
+    const log = {
+      logStart: 0,
+      cleaning: { cleanedOffset: 0 },
+      read,
+      get logEnd() {
+        return logEnd;
+      },
+    };
+    const shared = { clock: ports.clock, compression: scriptCompression, hasSpace: () => true };
+    const runs = new RunSet(shared, directory, log);
+    await new Upkeep({ shared, log, runs, settledEnd: () => 0 }).step(100, () => true);
+    expect(read).toHaveBeenCalledOnce();
+  });
+});
+
+test("a restart does not read all records without a key again", async () => {
+  lowerLimits({ bufferLogBytesMax: 1_000 });
+  const under = machine();
+  await under.run(async (ports) => {
+    const log = await (await open(ports, options)).create(partition(0), "accounts", config);
+    for (let count = 0; count < 10; count++) await append(log, batchOf(Array(200).fill(null)));
+    await log.sync();
+    await sleep(ports.clock, 5_000);
+  });
+  under.kill("process");
+  await under.run(async (ports) => {
+    using read = vi.spyOn(JournaledLog.prototype, "read");
+    expect(await lookUp(ports, (await open(ports, options)).get(partition(0)), "a")).toEqual([]);
+    expect(Math.min(...read.mock.calls.map(([from]) => from))).toBe(1_800);
+  });
+});
+
+test("memory does not grow with the keys", async () => {
+  lowerLimits({ bufferEntriesMax: 4_096 });
+  await machine(1, { eventsMax: 5_000_000 }).run(async (ports) => {
+    const store = await open(ports, options);
+    const log = await store.create(partition(0), "accounts", config);
+    const memoryAfter = async (count: number) => {
+      for (let first: number = log.logEnd; first < count; first += 2_048) {
+        await append(log, batchOf(Array.from({ length: 2_048 }, (_, number) => `k${first + number}`)));
+        await durable(ports, log);
+        log.noteHighWatermark(log.durableEnd);
+      }
+      await sleep(ports.clock, 5_000);
+      return store.keyIndexes.memoryBytes;
+    };
+    const few = await memoryAfter(10_240);
+    // What remains is a row of 12 bytes for each page of 512 entries.
+    expect((await memoryAfter(92_160)) - few).toBeLessThan(0.03 * 81_920);
   });
 });
 

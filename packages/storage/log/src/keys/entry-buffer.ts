@@ -3,10 +3,13 @@
 import { bisect } from "@varve/model";
 import { deltaWord, hashWord, runSpanMax } from "./run-file.ts";
 
-/** Sorting this many takes about 2 ms. */
-const entriesMax = 32_768;
-/** Bounds how much of its log a restart reads again. */
-const logBytesMax = 67_108_864;
+/** When a buffer is full. Tests lower these, so that a few records make runs. */
+export const keyIndexLimits = {
+  /** Sorting this many takes about 2 ms. */
+  bufferEntriesMax: 32_768,
+  /** Bounds how much of its log a restart reads again. */
+  bufferLogBytesMax: 67_108_864,
+};
 
 export class EntryBuffer {
   readonly from: number;
@@ -30,7 +33,8 @@ export class EntryBuffer {
 
   /** Whether the record at this offset must go to the next buffer. */
   isFullAt(offset: number): boolean {
-    return this.count === entriesMax || this.logBytes >= logBytesMax || offset - this.from >= runSpanMax;
+    const { bufferEntriesMax, bufferLogBytesMax } = keyIndexLimits;
+    return this.count >= bufferEntriesMax || this.logBytes >= bufferLogBytesMax || offset - this.from >= runSpanMax;
   }
 
   add(hash: number, offset: number): void {

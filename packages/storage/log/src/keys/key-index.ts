@@ -103,7 +103,8 @@ export class KeyIndex implements LogKeys {
 
   surelyLacks(hash: number, from: number): boolean {
     const tail = this.#tail;
-    if (tail?.end !== this.#context.log.logEnd) return false;
+    const { logEnd } = this.#context.log;
+    if (tail?.end !== logEnd) return from >= logEnd;
     let until = tail.end;
     for (let at = tail.closed.length; until > from; at--) {
       const buffer = at === tail.closed.length ? tail.open : tail.closed[at];
@@ -133,9 +134,9 @@ export class KeyIndex implements LogKeys {
         try {
           found = await source.find(hash, first, last, isBackward);
         } catch (error) {
-          if (!(error instanceof DiskError) || error.kind === "too-many-files") throw error;
+          if (!source.isBroken) throw error;
           // If the run was merged meanwhile, its successor has the entries.
-          runs.drop((run) => run === source);
+          runs.dropInvalid();
           this.tidy();
           continue;
         }
@@ -220,7 +221,8 @@ export class KeyIndex implements LogKeys {
     const { log, runs } = this.#context;
     const tail = this.#tail;
     const buffer = tail?.closed[0];
-    if (buffer === undefined) return false;
+    // A truncation lowers the log end before it calls `truncated`, and the log no longer has the buffer's epoch.
+    if (buffer === undefined || buffer.until > log.logEnd) return false;
     // Nothing is known of how far the log was compacted when the entries were added.
     const range = { ...rangeOf(log, buffer), cleanedOffset: 0 };
     await runs.write(range, [buffer.sorted()], false, () => tail === this.#tail).finally(() => this.tidy());

@@ -51,6 +51,8 @@ export class KeyScanner {
         }
         const end = Math.min(this.until, lastOffsetOf(batches, at) + 1);
         if (end <= this.end) continue;
+        // Records without a key fill a buffer too, or a restart would read all of them again.
+        if (this.open.isFullAt(this.end)) this.restartAt();
         if (!isControl(attributesOf(batches, at))) {
           reader.open(batches, at, verified);
           while (!this.#scanWindow(reader)) {

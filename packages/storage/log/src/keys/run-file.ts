@@ -42,6 +42,8 @@ export class Run implements RunRange {
   readonly epoch: number;
   readonly cleanedOffset: number;
   readonly count: number;
+  /** Set once a read has found the file corrupt or missing. */
+  isBroken = false;
   readonly #ports: RunPorts;
   readonly #table: Uint32Array;
 
@@ -57,9 +59,10 @@ export class Run implements RunRange {
   }
 
   /**
-   * Writes a new file. The caller deletes it after an error.
+   * Writes a new file. The caller deletes it unless it gets a run.
    * @param pieces sorted entries. Each piece but the last has whole pages.
    * @param isDurable whether to sync it. A run that a power failure has torn is rebuilt.
+   * @param isCurrent once this is false, the file is left without a footer, so that no restart takes it for a run.
    * @throws {DiskError}
    */
   static async write(
@@ -68,12 +71,14 @@ export class Run implements RunRange {
     range: RunRange,
     pieces: Iterable<Uint32Array> | AsyncIterable<Uint32Array>,
     isDurable: boolean,
-  ): Promise<Run> {
+    isCurrent: () => boolean,
+  ): Promise<Run | undefined> {
     const file = await ports.disk.open(path, "create");
     try {
       const rows: number[] = [];
       let count = 0;
       for await (const words of pieces) {
+        if (!isCurrent()) return undefined;
         for (let at = 0; at < words.length; at += pageWords)
           rows.push(words[at + hashWord]!, words[at + deltaWord]!, crcOf(ports, words.subarray(at, at + pageWords)));
         await file.write(bytesOf(words), 8 * count);
@@ -113,11 +118,16 @@ export class Run implements RunRange {
   /** Reads and verifies the entries of `count` pages, or of those that are left. @throws {DiskError} */
   async readPages(first: number, count: number): Promise<Uint32Array> {
     const words = new Uint32Array(Math.max(0, Math.min(count * pageWords, 2 * this.count - first * pageWords)));
-    if (words.length > 0) await this.#ports.files.read(this.path, bytesOf(words), 4 * first * pageWords);
-    for (let at = 0, page = first; at < words.length; at += pageWords, page++)
-      if (crcOf(this.#ports, words.subarray(at, at + pageWords)) !== this.#table[rowWords * page + 2])
-        throw corrupt(this.path);
-    return words;
+    try {
+      if (words.length > 0) await this.#ports.files.read(this.path, bytesOf(words), 4 * first * pageWords);
+      for (let at = 0, page = first; at < words.length; at += pageWords, page++)
+        if (crcOf(this.#ports, words.subarray(at, at + pageWords)) !== this.#table[rowWords * page + 2])
+          throw corrupt(this.path);
+      return words;
+    } catch (error) {
+      this.isBroken ||= isFaultOfFile(error);
+      throw error;
+    }
   }
 
   /**
@@ -145,6 +155,11 @@ export class Run implements RunRange {
     if (isBackward) return { kind: "offsets", offsets: offsets.reverse(), next: Math.max(from, next ?? from) };
     return { kind: "offsets", offsets, next: Math.min(until, next ?? until) };
   }
+}
+
+/** Whether this error of a read means that the run must be rebuilt. */
+export function isFaultOfFile(error: unknown): boolean {
+  return error instanceof DiskError && error.kind !== "too-many-files";
 }
 
 function bytesOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Uint8Array {

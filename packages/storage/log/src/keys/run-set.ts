@@ -1,10 +1,10 @@
 // The runs in one log's directory. They may overlap and leave gaps, and any of them may be dropped at any time.
 
 import type { Offset } from "@varve/model";
-import { DiskError, ignoreMissingFile } from "@varve/runtime";
+import { ignoreMissingFile } from "@varve/runtime";
 import { unlinkIfExists } from "../io/files.ts";
 import type { PartitionLog } from "../log.ts";
-import { Run, type RunPorts, type RunRange } from "./run-file.ts";
+import { isFaultOfFile, Run, type RunPorts, type RunRange } from "./run-file.ts";
 
 const namePattern = /^([1-9][0-9]{0,14})\.keyindex$/;
 
@@ -49,7 +49,7 @@ export class RunSet {
       try {
         this.#add(await Run.open(this.#ports, this.#pathOf(number)));
       } catch (error) {
-        if (!(error instanceof DiskError) || error.kind === "too-many-files") throw error;
+        if (!isFaultOfFile(error)) throw error;
         this.#obsolete.push(this.#pathOf(number));
       }
       this.#lastNumber = number;
@@ -70,7 +70,7 @@ export class RunSet {
     const path = this.#pathOf(++this.#lastNumber);
     let run: Run | undefined;
     try {
-      run = await Run.write(this.#ports, path, range, pieces, isMerge);
+      run = await Run.write(this.#ports, path, range, pieces, isMerge, isCurrent);
     } finally {
       if (run !== undefined && isCurrent()) this.#add(run);
       else this.#obsolete.push(path);
@@ -84,10 +84,13 @@ export class RunSet {
     this.#obsolete.push(...dropped.map(({ path }) => path));
   }
 
-  /** Drops the runs whose records retention has deleted, or a truncation has replaced. */
+  /** Drops the broken runs, and those whose records retention has deleted, or a truncation has replaced. */
   dropInvalid(): void {
     const log = this.#log;
-    this.drop(({ until, epoch }) => until <= log.logStart || until > log.logEnd || epochBefore(log, until) !== epoch);
+    this.drop(
+      ({ isBroken, until, epoch }) =>
+        isBroken || until <= log.logStart || until > log.logEnd || epochBefore(log, until) !== epoch,
+    );
   }
 
   /** @throws {DiskError} */

@@ -1,7 +1,6 @@
 // Keeps the runs below the newest entries complete and few: rebuilds what is missing or mostly compacted away, deletes
 // what is no longer needed, and merges.
 
-import { DiskError } from "@varve/runtime";
 import { retryMs } from "./background-loop.ts";
 import { type IndexContext, rangeOf, readKeys } from "./index-context.ts";
 import { KeyScanner } from "./key-scanner.ts";
@@ -84,7 +83,8 @@ export class Upkeep {
     const { cleanedOffset } = log.cleaning;
     while (scanner.end < until && scanner.closed.length === 0) {
       const hole = await readKeys(this.#context, scanner, isCurrent);
-      if (!isCurrent()) return;
+      // A truncation lowers the log end before it ends `isCurrent`.
+      if (!isCurrent() || until > log.logEnd) return;
       if (hole === undefined) continue;
       this.noteHole(hole, hole.message);
       break;
@@ -100,17 +100,11 @@ export class Upkeep {
     const { runs } = this.#context;
     const { until, epoch } = inputs.at(-1)!;
     const cleanedOffset = Math.min(...inputs.map((run) => run.cleanedOffset));
-    async function* pieces(): AsyncGenerator<Uint32Array> {
-      for await (const piece of mergedEntries(inputs)) {
-        if (!isCurrent()) return;
-        yield piece;
-      }
-    }
     try {
-      await runs.write({ from: inputs[0]!.from, until, epoch, cleanedOffset }, pieces(), true, isCurrent);
+      await runs.write({ from: inputs[0]!.from, until, epoch, cleanedOffset }, mergedEntries(inputs), true, isCurrent);
     } catch (error) {
-      if (error instanceof DiskError && error.kind === "unreadable") runs.drop(({ path }) => path === error.path);
-      throw error;
+      // The next step rebuilds a broken input.
+      if (!inputs.some(({ isBroken }) => isBroken)) throw error;
     }
   }
 
