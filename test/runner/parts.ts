@@ -53,8 +53,9 @@ export const parts: readonly Part[] = [
     load: "processes",
     budgetSeconds: 540,
     files:
-      /^packages\/(gateways\/(?!console)|integrations\/(?!postgres)).*[/-]kills\.test|^test\/system\/kills\/(group|replay|state|tiered|transaction)-/,
+      /^packages\/(gateways\/(?!console)|integrations\/(?!postgres)).*[/-]kills\.test|^test\/system\/kills\/(group|key|replay|state|tiered|transaction)-/,
     paths: [
+      "packages/broker/src/keys/",
       "packages/broker/src/transactions/",
       "packages/client/src/state/",
       "packages/client/src/log/",
@@ -62,6 +63,7 @@ export const parts: readonly Part[] = [
       "packages/gateways/",
       "packages/integrations/",
       "packages/replay/",
+      "packages/storage/log/src/keys/",
       "packages/storage/tiered/",
     ],
   },
