@@ -325,6 +325,7 @@ test("an exact key selects the page, the live tail and the export", async () => 
     .trim()
     .split("\n");
   expect(lines.map((line) => JSON.parse(line).key)).toEqual(["acct-7", "acct-7"]);
+  expect(await screen.copy("Copy as CLI")).toContain("--key acct-7");
 });
 
 test("a record that contains HTML stays text in every format, and the page cannot be given markup", async () => {
