@@ -22,6 +22,7 @@ export { assignmentText } from "./log/group-admin/assignment-text.ts";
 export { rebalanceNotes } from "./log/group-admin/rebalance-notes.ts";
 export type { RepairCommit } from "./log/group-admin/repair-commit.ts";
 export { isForeignCopy } from "./log/job-records/redrive-mark.ts";
+export { KeyVersions } from "./log/keys/key-versions.ts";
 export { decodedJson, decodedSize } from "./log/schemas/record-decoder.ts";
 export { SchemaCache, schemaCacheLimits } from "./log/schemas/schema-cache.ts";
 export { parseSchemaSelector } from "./log/schemas/selector.ts";

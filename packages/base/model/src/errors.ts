@@ -9,6 +9,8 @@ export type ErrorReason =
   | "segment.bytes"
   | "cleanup.policy"
   | "key.index"
+  /** A key's version is malformed, or belongs to another key or topic. */
+  | "version"
   | "message.timestamp.before.max.ms"
   | "message.timestamp.after.max.ms"
   /** The partition's end offset is unknown until more replicas are in sync. */

@@ -52,7 +52,10 @@ export interface Obstacle {
   readonly onChange: Subscribe;
 }
 
-/** One pass over a range, which needs one of the call's permits. It skips aborted records, and the copies that a redrive has written for one queue. */
+/**
+ * One pass over a range, which needs one of the call's permits. It skips aborted records, and the copies that a redrive
+ * has written for one queue.
+ */
 export class KeySearch {
   /** The offset up to which the range is searched, or down to which if that is backward. */
   reached: number;

@@ -18,7 +18,7 @@ import { type TopicRef, topicName } from "../typed/topic.ts";
 import { TopicReader } from "../typed/topic-reader.ts";
 import { appendBatchOf } from "./append-batch.ts";
 import type { Doubts, KeyCalls, KeyPlace } from "./key-calls.ts";
-import { KeyVersions } from "./key-versions.ts";
+import { KeyVersions, versionError } from "./key-versions.ts";
 
 /** The most records that one request asks for. A leader may return fewer. */
 const pageRecordsMax = 10_000;
@@ -275,7 +275,7 @@ export class KeyLog<T = string> {
       if (version === undefined || position !== undefined) return [{ topic, topicId, partition, versions }, position];
     }
     const problem = `${option} is a version of another key or topic, or ${topic} was deleted and created again`;
-    throw new ClusterError("INVALID_REQUEST", `${problem}; read this key for its version`);
+    throw versionError(`${problem}; read this key for its version`);
   }
 
   async #decode({ topic, topicId, partition }: Located, page: Pick<KeyPage, "records">): Promise<RecordOf<T>[]> {

@@ -29,12 +29,13 @@ export class KeyVersions {
     const match = typeof version === "string" ? pattern.exec(version) : null;
     if (match === null) {
       const expected = "pass a version from read, latest, append or follow, unchanged";
-      throw new ClusterError(
-        "INVALID_REQUEST",
-        `${option} is ${describeValue(version)}, which is no version; ${expected}`,
-      );
+      throw versionError(`${option} is ${describeValue(version)}, which is no version; ${expected}`);
     }
     const position = { offset: Number.parseInt(match[1]!, 36) as Offset, epoch: Number.parseInt(match[2]!, 36) - 1 };
     return this.format(position) === version ? position : undefined;
   }
+}
+
+export function versionError(message: string): ClusterError {
+  return new ClusterError("INVALID_REQUEST", message, { details: { reason: "version" } });
 }

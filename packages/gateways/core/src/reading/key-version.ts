@@ -1,8 +1,8 @@
 // Derives a key's version from a page of its records. `varve.key` accepts such a version like its own.
 
-import { encodeUtf8, type TopicId } from "@varve/model";
-import { murmur2 } from "@varve/record";
-import type { EpochPosition, LogEpochs } from "./log-epochs.ts";
+import { KeyVersions } from "@varve/client/tooling";
+import type { Offset } from "@varve/model";
+import type { LogEpochs } from "./log-epochs.ts";
 import type { Page } from "./page.ts";
 import type { ReadRange } from "./range.ts";
 
@@ -27,12 +27,5 @@ export async function versionAfter(
   const offset = last === undefined ? page.newer.offsets.get(partition)! : last.offset + 1;
   const epoch =
     last?.leaderEpoch ?? (await logs.epochBefore(logEnd, { offset, epoch: range.cursor.epochs![partition]! }, signal));
-  return formatVersion(logEnd.topicId, key, { offset, epoch });
-}
-
-/** Must agree with the SDK's `KeyVersions.format`. */
-function formatVersion(topicId: TopicId, key: Uint8Array, { offset, epoch }: EpochPosition): string {
-  const tag = murmur2(encodeUtf8(topicId)) ^ murmur2(key);
-  const check = (tag ^ Math.imul(offset, 0x9e37_79b1) ^ Math.imul(epoch, 0x85eb_ca6b)) >>> 0;
-  return `${offset.toString(36)}-${(epoch + 1).toString(36)}-${check.toString(36).padStart(7, "0")}`;
+  return new KeyVersions(logEnd.topicId, key).format({ offset: offset as Offset, epoch });
 }

@@ -51,8 +51,7 @@ export async function appendIfMatch(
         advice: "Read the key again, and repeat the decision with the new ETag.",
         members: { outcome: "refused" },
       });
-    // The SDK names the version by its own option.
-    if (error instanceof ClusterError && error.message.startsWith("ifUnchanged "))
+    if (error instanceof ClusterError && error.details?.reason === "version")
       throw new HttpError(400, error.code, `If-Match is not an ETag of this key in ${topic}`, { advice });
     throw error;
   }
