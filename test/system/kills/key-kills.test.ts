@@ -87,7 +87,9 @@ test(`counters lose and repeat nothing through ${kills} kills and freezes`, {
   const staleReads: string[] = [];
   const ackedCount = () => [...acked.values()].reduce((sum, { length }) => sum + length, 0);
   let isWriting = true;
-  onTestFinished(() => void (isWriting = false));
+  onTestFinished(() => {
+    isWriting = false;
+  });
   async function write(client: Varve, writer: number): Promise<void> {
     for (let attempt = 0; isWriting; attempt += 1) {
       const [key, id] = [random.pick(counters), `${writer}-${attempt}`];
