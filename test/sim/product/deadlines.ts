@@ -52,7 +52,7 @@ export class Deadlines {
 }
 
 /** Resolves when the client shuts down. @throws as soon as a record is overdue. */
-export async function enforce({ ports, signal }: Client, all: readonly Deadlines[]): Promise<void> {
+export async function enforce({ ports, signal }: Client, all: readonly Pick<Deadlines, "overdue">[]): Promise<void> {
   while (!signal.aborted) {
     const problems = all.flatMap((deadlines) => deadlines.overdue());
     if (problems.length > 0) throw new Error(problems.join("; "));

@@ -39,6 +39,18 @@ export const exclusions: readonly Exclusion[] = [
     reason: "a compacted topic cannot be tiered, and the change of its setting fails with INVALID_CONFIG",
     error: /INVALID_CONFIG: .*compact/,
   },
+  {
+    event: "added-partitions",
+    workloads: ["keys"],
+    reason: "a key's history must stay in one partition, so a growth fails with POLICY_VIOLATION",
+    error: /POLICY_VIOLATION: .*has key.index, and cannot grow/,
+  },
+  {
+    event: "tiering",
+    workloads: ["keys"],
+    reason: "each replica indexes its own disk, so the change of the setting fails with INVALID_CONFIG",
+    error: /INVALID_CONFIG: .*key.index excludes remote.storage.enable/,
+  },
 ];
 
 export function isExcluded(workload: Named, event: Named): boolean {

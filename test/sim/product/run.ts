@@ -7,6 +7,7 @@ import { describeError } from "../outcome.ts";
 import type { SeedPlan } from "../seed-plan.ts";
 import type { Application } from "./application.ts";
 import { watchCalls } from "./coverage/calls.ts";
+import { strainKeyIndexes } from "./key-indexes.ts";
 import { deferAllResults, invalidEstimates, reportAllState, spillAllQueues } from "./memory.ts";
 import { pairCounter } from "./pairs.ts";
 import { namesOf, type Plan } from "./plan.ts";
@@ -49,6 +50,7 @@ async function runUntilViolation(product: Product, plan: Plan): Promise<void> {
   using _reports = reportAllState();
   using _spills = product.world.random.stream("spills").chance(0.5) ? spillAllQueues() : undefined;
   using _deferrals = deferAllResults();
+  using _indexes = strainKeyIndexes(product);
   let isOver = false;
   void runPhases(product, plan)
     .catch((error: unknown) => product.report(describeError(error)))

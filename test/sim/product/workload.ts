@@ -68,6 +68,8 @@ export interface Workload {
   readonly guarantee: string;
   /** The lowest feature level at which it works, if that is above the floor. */
   readonly featureLevel?: number;
+  /** Whether its topics have `key.index`, so that the seed strains their indexes. */
+  readonly hasKeyIndex?: true;
   /** Settings for every node of a cluster. `random` gives the same draws for all nodes of one cluster. */
   config?(host: string, random: Random): Partial<ServerConfig>;
   start(context: RunContext): WorkloadRun;

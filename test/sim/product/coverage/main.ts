@@ -15,6 +15,7 @@ const clientFeatures = [
   "raw-jobs",
   "job-refs",
   "repair",
+  "keys",
 ];
 /** Whether a node calls a peer or itself depends on where the leaders are, so these take turns for several seeds. */
 const nodeFeatures = [

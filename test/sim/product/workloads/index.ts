@@ -10,6 +10,7 @@ import { groups } from "./groups.ts";
 import { jobRefs } from "./job-refs.ts";
 import { kafka, kafkaTransactions } from "./kafka.ts";
 import { keyOrder } from "./key-order.ts";
+import { keys } from "./keys.ts";
 import { liveReaders } from "./live-readers.ts";
 import { log } from "./log.ts";
 import { monitoring } from "./monitoring.ts";
@@ -94,7 +95,7 @@ export const operatingWorkloads: readonly Workload[] = [
 ];
 
 /** The workloads that bound delays on the simulated clock, or whose application has faults of its own. */
-export const liveWorkloads: readonly Workload[] = [liveReaders, sharedBuffer, resends];
+export const liveWorkloads: readonly Workload[] = [liveReaders, sharedBuffer, resends, keys];
 
 export const allWorkloads: readonly Workload[] = [...portableWorkloads, ...operatingWorkloads, ...liveWorkloads];
 
