@@ -121,7 +121,9 @@ export class KeyRegister {
       if (previous === undefined) continue;
       if (previous.began > seen.tick)
         this.#report(`${previous.value} began after ${value} was stored, but precedes it`);
-      if (basis !== undefined && previous.seen.offset > (basis?.seen?.offset ?? -1))
+      // No response may have shown the previous record of the same append, if its ack was lost.
+      const basisOffset = basis?.next?.value === value ? seen.offset - 1 : (basis?.seen?.offset ?? -1);
+      if (basis !== undefined && previous.seen.offset > basisOffset)
         this.#report(`${value} was stored after ${previous.value}, but its condition was ${basis?.value}`);
     }
   }

@@ -41,8 +41,8 @@ class KeysRun implements WorkloadRun {
   readonly #known = new Map<string, Known>();
   readonly #problems = new Set<string>();
   readonly #deadlinesOf: (client: Client) => Deadlines;
-  /** A second connection of each process. It may still trust a leader whose successor the first one writes to. */
-  readonly #rivals = new WeakMap<Client, Varve>();
+  /** A second connection of each process. None of its calls waits, so it may go on trusting a deposed leader. */
+  readonly #readers = new WeakMap<Client, Varve>();
   /** The follower's last record. */
   #cursor: (Stored & { readonly version: string; readonly timeMs: number }) | undefined;
   /** Every value that the follower has got, since it last began at the key's start. */
@@ -85,7 +85,7 @@ class KeysRun implements WorkloadRun {
     return Promise.all([
       enforce(client, [problems, this.#deadlinesOf(client)]),
       this.#follow(client),
-      this.#connectRival(client),
+      this.#connectReader(client),
     ]);
   }
 
@@ -120,20 +120,21 @@ class KeysRun implements WorkloadRun {
     return Array.from({ length: count }, () => `${this.#context.tag}-${this.#valueCount++}`);
   }
 
+  /** Chooses a connection to read from. */
   #keyLog(client: Client, { key }: KeyRegister): KeyLog {
     const { name, random } = this.#context;
-    return random.pick([client.varve, this.#rivals.get(client) ?? client.varve]).key(name, key);
+    return random.pick([client.varve, this.#readers.get(client) ?? client.varve]).key(name, key);
   }
 
-  async #connectRival(client: Client): Promise<void> {
-    let rival: Varve | undefined;
+  async #connectReader(client: Client): Promise<void> {
+    let reader: Varve | undefined;
     while (!client.signal.aborted) {
-      rival ??= await client.connect!().catch(() => undefined);
-      if (rival !== undefined) this.#rivals.set(client, rival);
+      reader ??= await client.connect!().catch(() => undefined);
+      if (reader !== undefined) this.#readers.set(client, reader);
       await sleep(client.ports.clock, 1_000, client.signal).catch(() => {});
     }
-    this.#rivals.delete(client);
-    await rival?.close().catch(() => {});
+    this.#readers.delete(client);
+    await reader?.close().catch(() => {});
   }
 
   /** Appends on the condition of a fresh version, or of one of any age. A conflict must have a cause. */
@@ -152,12 +153,13 @@ class KeysRun implements WorkloadRun {
   }
 
   async #append(client: Client, register: KeyRegister, condition?: Known): Promise<void> {
-    const writes = register.begin(this.#values(this.#context.random.pick([1, 1, 2, 3])), condition?.last);
+    const { name, random, nowMs } = this.#context;
+    const writes = register.begin(this.#values(random.pick([1, 1, 2, 3])), condition?.last);
     const records = writes.map(({ value }) => ({ value }));
-    const timeMs = this.#context.nowMs();
+    const timeMs = nowMs();
     try {
       const options = condition && { ifUnchanged: condition.version };
-      const { partition, offset, version } = await this.#keyLog(client, register).append(records, options);
+      const { partition, offset, version } = await client.varve.key(name, register.key).append(records, options);
       for (const [at, { value }] of writes.entries())
         this.#acked(client, register, { value, offset: offset + at }, partition);
       this.#known.set(register.key, { version, last: writes.at(-1)!, timeMs });
@@ -244,12 +246,14 @@ class KeysRun implements WorkloadRun {
 
   /** Follows one key, and now and then starts again from the cursor. */
   async #follow(client: Client): Promise<void> {
-    const { costs, random, nowMs } = this.#context;
+    const { name, costs, random, nowMs } = this.#context;
     const { signal } = client;
     const register = this.#register(followedKey);
     while (!signal.aborted) {
       try {
-        for await (const record of this.#keyLog(client, register).follow({ after: this.#cursor?.version, signal })) {
+        for await (const record of client.varve
+          .key(name, followedKey)
+          .follow({ after: this.#cursor?.version, signal })) {
           const stored = storedOf(record);
           register.saw(stored);
           if (!this.#isCompacted) register.checkAdjacent("the follower", this.#cursor, stored);
