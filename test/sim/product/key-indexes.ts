@@ -9,15 +9,17 @@ import type { Product } from "./product.ts";
 const faultIntervalMsMean = 2_000;
 
 /** Lasts until the result is disposed. It changes nothing in a seed whose workloads have no key index. */
-export function strainKeyIndexes({ world, plan, sites }: Product): Disposable | undefined {
+export function strainKeyIndexes({ world, plan, sites, operator }: Product): Disposable | undefined {
   if (!plan.workloads.some(({ hasKeyIndex }) => hasKeyIndex)) return undefined;
   const random = world.random.stream("key indexes");
+  const { clock } = operator.ports;
   const inject = () => {
     for (const { servers } of sites) {
       const fault = breakIndexFile(random.pick(servers).node, random);
       if (fault !== undefined) world.trace.count(`fault.${fault}`);
     }
-    world.after(random.exponential(faultIntervalMsMean), inject);
+    // A timer of the world would also run through the weeks that a seed skips.
+    clock.setTimer(random.exponential(faultIntervalMsMean), inject);
   };
   if (random.chance(0.6)) inject();
   return scaled(keyIndexLimits, { bufferEntriesMax: random.pick([3, 10, 50]) });
