@@ -45,7 +45,8 @@ function driverOf(rig) {
     named,
     init: (transactionalId = "id") => api.initTransactions({ transactionalId, timeoutMs: 60_000 }, signal),
     add: (producer) => api.addPartitions(named(producer), [ordersPartition], signal),
-    end: (producer, outcome, protocol = 2) => api.endTransaction({ ...named(producer), outcome, protocol }, signal),
+    end: (producer, outcome, protocol = 2) =>
+      api.endTransaction({ ...named(producer), outcome, protocol, sent: [ordersPartition] }, signal),
     /** @returns "stored" or the error code. */
     async write(producer, sequence, value, protocol = 2, changes = {}) {
       const entries = [{ id: ordersPartition, batch: batchOf(producer, sequence, value) }];

@@ -49,6 +49,8 @@ export interface InitTransactionsRequest {
 export interface EndTransactionRequest extends TransactionalProducer {
   readonly outcome: TransactionOutcome;
   readonly protocol: TransactionProtocol;
+  /** Every partition to which the producer has sent a batch in this epoch. Kafka's clients do not tell. */
+  readonly sent?: readonly PartitionId[] | undefined;
 }
 
 export interface TransactionSummary {

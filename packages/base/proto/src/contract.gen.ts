@@ -2279,17 +2279,35 @@ export interface CommitOffsetsInTransactionResponse {
   results: readonly OffsetCommitResult[];
 }
 
+export interface SentPartitionInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+}
+export interface SentPartition {
+  topicId: Uint8Array;
+  partition: number;
+}
+
+export interface SentPartitionsInput {
+  partitions?: readonly SentPartitionInput[] | undefined;
+}
+export interface SentPartitions {
+  partitions: readonly SentPartition[];
+}
+
 export interface EndTransactionRequestInput {
   transactionalId?: string | undefined;
   producer?: ProducerIdentityInput | null | undefined;
   outcome?: string | undefined;
   protocol?: number | undefined;
+  sent?: SentPartitionsInput | null | undefined;
 }
 export interface EndTransactionRequest {
   transactionalId: string;
   producer: ProducerIdentity | null;
   outcome: string;
   protocol: number;
+  sent: SentPartitions | null;
 }
 
 export interface EndTransactionResponseInput {

@@ -1026,11 +1026,19 @@ export const CommitOffsetsInTransactionRequest: Table = () => ({ name: "CommitOf
 export const CommitOffsetsInTransactionResponse: Table = () => ({ name: "CommitOffsetsInTransactionResponse", fields: [
   { number: 1, name: "results", type: OffsetCommitResult, label: "repeated" },
 ] });
+export const SentPartition: Table = () => ({ name: "SentPartition", fields: [
+  { number: 1, name: "topicId", type: "bytes", as: "uuid" },
+  { number: 2, name: "partition", type: "int32" },
+] });
+export const SentPartitions: Table = () => ({ name: "SentPartitions", fields: [
+  { number: 1, name: "partitions", type: SentPartition, label: "repeated" },
+] });
 export const EndTransactionRequest: Table = () => ({ name: "EndTransactionRequest", fields: [
   { number: 1, name: "transactionalId", type: "string" },
   { number: 2, name: "producer", type: ProducerIdentity },
   { number: 3, name: "outcome", type: "string" },
   { number: 4, name: "protocol", type: "int32" },
+  { number: 5, name: "sent", type: SentPartitions },
 ] });
 export const EndTransactionResponse: Table = () => ({ name: "EndTransactionResponse", fields: [
   { number: 1, name: "producer", type: ProducerIdentity },

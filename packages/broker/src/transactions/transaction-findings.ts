@@ -26,7 +26,7 @@ export function* transactionFindings(
     yield {
       kind: "open-transaction",
       severity: "warning",
-      what: `transaction ${transactionalId} has been open for ${ageSeconds} s, and holds back readers of ${list}${partitions.length > named.length ? ", …" : ""}`,
+      what: `transaction ${transactionalId} has been open for ${ageSeconds} s, and ${state === "Ongoing" ? "holds" : "may hold"} back readers of ${list}${partitions.length > named.length ? ", …" : ""}`,
       next:
         state === "Ongoing"
           ? `it times out after ${Math.ceil(timeoutMs / 1_000)} s; if its producer is gone, run ${commandAdvice("txn abort", transactionalId)}`

@@ -310,6 +310,7 @@ export class Sender {
       }
       const { acks } = request;
       if (acks === undefined) return;
+      if (transaction !== undefined) for (const { id } of entries) transaction.sending(id);
       call.send({ acks, timeoutMs: requestTimeoutMs, entries, transaction: transaction?.write }, (outcome) =>
         this.#onResponse(request, outcome),
       );

@@ -2,7 +2,8 @@
 // that begin and end transactions (KIP-890). Calls must not overlap.
 
 import type { ProducerIdentity, TransactionApi, TransactionOutcome } from "@varve/api";
-import { ClusterError, type ErrorCode, hasCode, uuidToText } from "@varve/model";
+import { ClusterError, type ErrorCode, hasCode, type PartitionId, partitionKey, uuidToText } from "@varve/model";
+import { entriesMax } from "@varve/transport-grpc";
 import type { CoordinatorCalls } from "../../connection/brokers/coordinator-calls.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
 import { abortedByCoordinatorError, CommitUnknownError } from "./errors.ts";
@@ -46,6 +47,8 @@ export class TransactionalId {
    */
   readonly #firstTimeoutsMs = new Set<number>();
   #identity: ProducerIdentity | undefined;
+  /** The partitions to which batches with `#identity` were sent. */
+  readonly #sent = new Map<string, PartitionId>();
   /**
    * When the current producer epoch was obtained, and with which transaction timeout. Undefined once a request has
    * used that epoch, so that the next transaction needs a new one.
@@ -89,6 +92,10 @@ export class TransactionalId {
 
   markUsed(): void {
     this.#unused = undefined;
+  }
+
+  markSent(id: PartitionId): void {
+    this.#sent.set(partitionKey(id), id);
   }
 
   /**
@@ -136,8 +143,9 @@ export class TransactionalId {
   }
 
   #end(transactions: TransactionApi, outcome: TransactionOutcome, signal: AbortSignal): Promise<ProducerIdentity> {
+    const sent = this.#sent.size <= entriesMax ? [...this.#sent.values()] : undefined;
     return transactions.endTransaction(
-      { transactionalId: this.name, ...this.#identity!, outcome, protocol: 2 },
+      { transactionalId: this.name, ...this.#identity!, outcome, protocol: 2, sent },
       signal,
     );
   }
@@ -159,6 +167,7 @@ export class TransactionalId {
           signal,
         },
       );
+      this.#sent.clear();
       this.#unused = { timeoutMs: this.#timeoutMs, sinceMs: ports.clock.monotonicMs() };
       return this.#identity;
     } catch (error) {

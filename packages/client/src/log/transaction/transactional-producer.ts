@@ -171,6 +171,7 @@ export class TransactionalProducer {
       identity,
       timeoutMs,
       compression,
+      sending: (id) => this.#id.markSent(id),
       failed: (error) => {
         if (this.#writing?.writer === writer) this.#open?.fail(error);
       },

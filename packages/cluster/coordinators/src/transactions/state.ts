@@ -13,6 +13,8 @@ export interface ActiveTransaction {
   readonly writer: ProducerIdentity;
   readonly startTimeMs: number;
   readonly partitions: readonly PartitionId[];
+  /** Those of `partitions` that only an inherited {@link Reservation} has added. This is not stored. */
+  readonly assumed?: readonly PartitionId[] | undefined;
 }
 
 export type Phase =
@@ -36,8 +38,8 @@ export interface EndedTransaction {
  *
  * - *Own*: this coordinator made it, and knows which partitions were used. Only those get markers.
  * - *Inherited*: it was loaded from the log. Any of its partitions may have been used, also by a deposed coordinator
- *   that still runs, so all get markers. The transaction begins only once the producer or a partition leader asks
- *   about it, since its timeout would otherwise fence an idle producer.
+ *   that still runs, so all get markers unless the producer says which it has used. The transaction begins only once
+ *   the producer or a partition leader asks about it, since its timeout would otherwise fence an idle producer.
  */
 export type Reservation =
   | { readonly kind: "own"; readonly partitions: readonly PartitionId[]; readonly sinceMs: number }

@@ -7,7 +7,7 @@ import { codeOf, partitionsOf, timeoutMs, withShard } from "./rig.ts";
 /** Commits a transaction on these partitions. @returns the producer's next identity. */
 async function commit(rig, producer, ...partitions) {
   await rig.verify(producer, 2, ...partitions);
-  const next = await rig.end(producer, "commit");
+  const next = await rig.end(producer, "commit", 2, partitions);
   await rig.pass(1);
   rig.markers.length = 0;
   return next;
@@ -134,7 +134,7 @@ test(
   withShard(async (rig, first) => {
     await rig.verify(first, 2, 0, 1);
     rig.stall = Promise.withResolvers();
-    const producer = await rig.end(first, "commit");
+    const producer = await rig.end(first, "commit", 2, [0, 1]);
     rig.isIsolated = true;
     rig.stall.resolve();
     expect(await admitsUnstored(rig, producer, 0)).toBe(true);
@@ -172,4 +172,27 @@ test(
     await rig.init();
     expect(rig.markers).toEqual([]);
   }),
+);
+
+test(
+  "a producer that does not tell its partitions gets no reservation",
+  withShard(async (rig, first) => {
+    await rig.verify(first, 2, 0);
+    const producer = await rig.end(first, "commit");
+    await rig.pass(1);
+    expect(await admitsUnstored(rig, producer, 0)).toBe(false);
+  }),
+);
+
+test.each([
+  { verified: [], marked: [0] },
+  // The producer does not list the offsets topic.
+  { verified: [1], marked: [0, 1] },
+])("an inherited partition gets a marker only if it was sent to or verified: %o", ({ verified, marked }) =>
+  withLostTransaction(async (rig, producer) => {
+    if (verified.length > 0) await rig.verify(producer, 2, ...verified);
+    await rig.end(producer, "commit", 2, [0]);
+    await rig.pass(1);
+    expect(rig.markers).toMatchObject([{ outcome: "commit", partitions: partitionsOf(...marked) }]);
+  })(),
 );

@@ -89,8 +89,15 @@ class Rig {
     );
   }
 
-  end(producer, outcome, protocol = 2) {
-    return this.shard.end({ transactionalId: "id", ...producer, outcome, protocol });
+  /** @param sent the partitions that the producer says it has used, as the SDK does. */
+  end(producer, outcome, protocol = 2, sent = undefined) {
+    return this.shard.end({
+      transactionalId: "id",
+      ...producer,
+      outcome,
+      protocol,
+      sent: sent && partitionsOf(...sent),
+    });
   }
 
   async state() {

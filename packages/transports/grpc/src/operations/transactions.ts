@@ -4,6 +4,7 @@ import type { TransactionApi } from "@varve/api";
 import { commitOffsetsMax } from "@varve/model";
 import { transactionMethods } from "@varve/proto";
 import { onePerItem, required } from "../admin/values.ts";
+import { entriesMax } from "../limits.ts";
 import { rpcsOf } from "./rpc.ts";
 import { defineOperations, type Operations } from "./table.ts";
 import type * as values from "./value-types.gen.ts";
@@ -62,16 +63,18 @@ export const transactionOperations: Operations<TransactionApi> = defineOperation
     endTransaction: {
       route: "coordinator",
       request: {
-        decode: ({ transactionalId, producer, outcome, protocol }) => [
+        decode: ({ transactionalId, producer, outcome, protocol, sent }) => [
           {
             transactionalId: toTransactionalId(transactionalId),
             ...toProducer(producer),
             outcome: toTransactionOutcome(outcome),
             protocol: toProtocol(protocol),
+            ...(sent && { sent: sent.partitions }),
           },
         ],
-        encode: (request) => ({ ...request, producer: request }),
+        encode: ({ sent, ...request }) => ({ ...request, producer: request, sent: sent && { partitions: sent } }),
       },
+      bounds: { partitions: entriesMax },
       result: producerResult,
     },
     listTransactions: { route: "leader", request: ["partition", "after"], result: "*" },

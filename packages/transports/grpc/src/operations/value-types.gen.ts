@@ -70,7 +70,7 @@ export interface TransactionService {
   readonly findTransactionCoordinator: Rpc<ValueCodec<FindTransactionCoordinatorRequestInput, FindTransactionCoordinatorRequest, never>, ValueCodec<FindTransactionCoordinatorResponseInput, FindTransactionCoordinatorResponse, never>>;
   readonly initTransactions: Rpc<ValueCodec<InitTransactionsRequestInput, InitTransactionsRequest, never>, ValueCodec<InitTransactionsResponseInput, InitTransactionsResponse, never>>;
   readonly commitOffsetsInTransaction: Rpc<ValueCodec<CommitOffsetsInTransactionRequestInput, CommitOffsetsInTransactionRequest, "topics" | "offsets" | "redriveTargets">, ValueCodec<CommitOffsetsInTransactionResponseInput, CommitOffsetsInTransactionResponse, "results">>;
-  readonly endTransaction: Rpc<ValueCodec<EndTransactionRequestInput, EndTransactionRequest, never>, ValueCodec<EndTransactionResponseInput, EndTransactionResponse, never>>;
+  readonly endTransaction: Rpc<ValueCodec<EndTransactionRequestInput, EndTransactionRequest, "partitions">, ValueCodec<EndTransactionResponseInput, EndTransactionResponse, never>>;
   readonly listTransactions: Rpc<ValueCodec<ListTransactionsRequestInput, ListTransactionsRequest, never>, ValueCodec<ListTransactionsResponseInput, ListTransactionsResponse, "transactions">>;
   readonly describeTransaction: Rpc<ValueCodec<DescribeTransactionRequestInput, DescribeTransactionRequest, never>, ValueCodec<DescribeTransactionResponseInput, DescribeTransactionResponse, "partitions">>;
   readonly abortTransaction: Rpc<ValueCodec<AbortTransactionRequestInput, AbortTransactionRequest, never>, ValueCodec<AbortTransactionResponseInput, AbortTransactionResponse, never>>;
@@ -2351,17 +2351,26 @@ export type EndTransactionResponseInput = {
   readonly producer?: ProducerIdentityInput | undefined;
 };
 
+export type SentPartitions = {
+  readonly partitions: readonly PartitionId[];
+};
+export type SentPartitionsInput = {
+  readonly partitions?: readonly PartitionId[] | undefined;
+};
+
 export type EndTransactionRequest = {
   readonly transactionalId: string;
   readonly producer: ProducerIdentity | undefined;
   readonly outcome: string;
   readonly protocol: number;
+  readonly sent: SentPartitions | undefined;
 };
 export type EndTransactionRequestInput = {
   readonly transactionalId?: string | undefined;
   readonly producer?: ProducerIdentityInput | undefined;
   readonly outcome?: string | undefined;
   readonly protocol?: number | undefined;
+  readonly sent?: SentPartitionsInput | undefined;
 };
 
 export type TransactionSummary = {

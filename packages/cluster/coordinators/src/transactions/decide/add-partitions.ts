@@ -17,16 +17,16 @@ export function addPartitions(
 ): Transition<number> {
   const entry = withInherited(requireCurrent(found, sender), nowMs);
   requireNotCompleting(entry);
-  const known = activeOf(entry)?.partitions ?? [];
+  const { partitions: known = [], assumed = [] } = activeOf(entry) ?? {};
   const added = missingFrom(known, partitions);
-  if (added.length === 0) return { entry, response: entry.transactionNumber };
+  if (added.length === 0 && assumed.length === 0) return { entry, response: entry.transactionNumber };
   if (known.length + added.length > transactionPartitionCountMax) {
     throw new ClusterError(
       "POLICY_VIOLATION",
       `a transaction can write to at most ${transactionPartitionCountMax} partitions`,
     );
   }
-  const grown = withPartitions(entry, added, nowMs);
+  const grown = withPartitions(entry, partitions, nowMs);
   // With protocol 1 the identity stays, so the next EndTxn must not be taken for a retry.
   const ended = isSameProducer(entry.ended?.writer, sender) ? undefined : entry.ended;
   return { entry: { ...grown, ended, updateTimeMs: nowMs }, response: grown.transactionNumber };

@@ -12,7 +12,7 @@ import {
   type Transition,
   usable,
 } from "./context.ts";
-import { nextReservation, withInherited } from "./reservation.ts";
+import { nextReservation, withInherited, withoutUnused } from "./reservation.ts";
 
 /**
  * Commits or aborts a transaction at its producer's request. Responds with the identity for the next transaction.
@@ -26,9 +26,9 @@ export function end(
 ): Transition<ProducerIdentity> {
   const repeated = found && endAgain(found, request, context);
   if (repeated !== undefined) return repeated;
-  const entry = withInherited(requireCurrent(found, request), context.nowMs);
+  const { outcome, protocol, sent } = request;
+  const entry = withoutUnused(withInherited(requireCurrent(found, request), context.nowMs), sent);
   requireNotCompleting(entry);
-  const { outcome, protocol } = request;
   const { producer: writer } = entry;
   if (entry.phase.state !== "Ongoing" && outcome === "commit") {
     throw new ClusterError(
@@ -48,7 +48,7 @@ export function end(
       : { state: "CompleteAbort" };
   const response = usable(next, context);
   const previous = protocol === 2 ? writer : entry.previous;
-  const reserves = mayReserve && protocol === 2 && outcome === "commit";
+  const reserves = mayReserve && protocol === 2 && sent !== undefined && outcome === "commit";
   return {
     entry: {
       ...entry,

@@ -3,21 +3,27 @@
 import { type PartitionId, partitionKey } from "@varve/model";
 import { activeOf, type TransactionEntry } from "../state.ts";
 
-/** Adds partitions to the open transaction, or begins one with them. */
+/**
+ * Adds partitions to the open transaction, or begins one with them.
+ * @param areAssumed whether the producer may not have used them.
+ */
 export function withPartitions(
   entry: TransactionEntry,
   added: readonly PartitionId[],
   startTimeMs: number,
+  areAssumed = false,
 ): TransactionEntry {
   const open = activeOf(entry);
   const known = open?.partitions ?? [];
+  const fresh = missingFrom(known, added);
   return {
     ...entry,
     phase: {
       state: "Ongoing",
       writer: entry.producer,
       startTimeMs: open?.startTimeMs ?? startTimeMs,
-      partitions: [...known, ...missingFrom(known, added)],
+      partitions: [...known, ...fresh],
+      assumed: areAssumed ? fresh : open?.assumed && missingFrom(added, open.assumed),
     },
     transactionNumber: entry.transactionNumber + (open === undefined ? 1 : 0),
   };

@@ -32,5 +32,16 @@ export function isReserved(entry: TransactionEntry | undefined, partitions: read
 export function withInherited(entry: TransactionEntry, startTimeMs: number): TransactionEntry {
   const { reservation } = entry;
   if (reservation?.kind !== "inherited" || isCompleting(entry.phase)) return entry;
-  return { ...withPartitions(entry, reservation.partitions, startTimeMs), reservation: undefined };
+  return { ...withPartitions(entry, reservation.partitions, startTimeMs, true), reservation: undefined };
+}
+
+/**
+ * Removes the assumed partitions to which the producer has sent nothing. One of them may be offline, and its marker
+ * would then hold up the producer's next transaction.
+ */
+export function withoutUnused(entry: TransactionEntry, sent: readonly PartitionId[] | undefined): TransactionEntry {
+  const { phase } = entry;
+  if (phase.state !== "Ongoing" || phase.assumed === undefined || sent === undefined) return entry;
+  const partitions = missingFrom(missingFrom(sent, phase.assumed), phase.partitions);
+  return { ...entry, phase: { ...phase, partitions, assumed: undefined } };
 }
