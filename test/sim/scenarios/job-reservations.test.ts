@@ -174,3 +174,20 @@ test("after a clean stop, a reserved job that nobody has does not wait", () =>
     expect(ran).toEqual(["first", "second"]);
     await stopNext();
   }));
+
+test("an ordered queue goes on soon after a crash", () =>
+  inJobWorld({}, async ({ cluster, varve, run, work, ran }) => {
+    const send = (value: string) => run(varve.send("t", { key: "k", value }));
+    const stop = await work(undefined, { orderBy: "key" });
+    await send("first");
+    await cluster.pass(100);
+    await stop();
+    await send("second");
+    await cluster.kill(1);
+    await cluster.restart(1);
+    await send("third");
+    const stopNext = await work(undefined, { orderBy: "key" });
+    await cluster.pass(3_000);
+    expect(ran).toEqual(["first", "second", "third"]);
+    await stopNext();
+  }));

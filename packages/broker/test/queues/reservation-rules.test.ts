@@ -9,12 +9,12 @@ const observer = { count() {}, finished() {}, admitted() {}, succeededBy() {} };
 const now = { wallMs: 0, monotonicMs: 0 };
 const plainJob = (offset: number, keyHash = 0) => ({ offset, keyHash, dueMs: 0, isDelayed: false });
 
-/** An empty queue whose offsets from 0 on are durably reserved for SDK workers. */
-function reservedQueue(config = {}) {
+/** An empty queue whose offsets from 0 on are durably reserved for SDK workers, or for one holder. */
+function reservedQueue(config = {}, reservedFor = unknownOwner) {
   const jobs = new JobQueue(parseQueueConfig(new Map(Object.entries(config))), observer);
   const place = { groupId: "g", leadership: { epochStart: 0 } };
   const reservation = new Reservation(jobs, place);
-  const tryRecordDelivery = (offset: number, { keyHash = 0, owner = unknownOwner } = {}) =>
+  const tryRecordDelivery = (offset: number, { keyHash = 0, owner = reservedFor } = {}) =>
     reservation.tryRecordDelivery(
       [{ firstOffset: offset, lastOffset: offset, deliveryCount: 1, recordRuns: [{ keyHash }] }],
       owner,
@@ -44,7 +44,7 @@ test("a write that finds a backlog removes the reservation", () => {
 });
 
 test("a job with a key waits until every finished job is stored", () => {
-  const { jobs, tryRecordDelivery, write } = reservedQueue({ "share.order": "key" });
+  const { jobs, tryRecordDelivery, write } = reservedQueue({ "share.order": "key" }, 5);
   jobs.append([plainJob(0, 7)], 1, 0);
   jobs.locker("a")(jobs.next(now), now);
   jobs.acknowledge("a", { firstOffset: 0, lastOffset: 0, action: { kind: "accept" } }, now);
@@ -54,7 +54,7 @@ test("a job with a key waits until every finished job is stored", () => {
 });
 
 test("a load locks only the first reserved job of each key", () => {
-  const { jobs } = reservedQueue({ "share.order": "key" });
+  const { jobs } = reservedQueue({ "share.order": "key" }, 5);
   jobs.lockWhenRead(3, unknownOwner, now);
   jobs.append([plainJob(0, 7), plainJob(1, 7), plainJob(2, 8)], 3, 0);
   expect(jobs.peek(0, 3).map(({ state }) => state)).toEqual(["locked", "ready", "locked"]);

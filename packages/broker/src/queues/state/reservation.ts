@@ -229,6 +229,8 @@ export class Reservation {
     // Gateways' filtered queues share a topic. Each record for another queue would land in this queue's
     // reserved offsets, and cost a write.
     if (!allowsReservation(settings) || (owner !== unknownOwner && settings["share.filter"] !== "")) return false;
+    // No worker can return a reserved job that it never got, so after a crash its whole key would wait for the lock.
+    if (owner === unknownOwner && settings["share.order"] === "key") return false;
     this.#wantedUntilMs = nowMs + reservationLeaseMs;
     this.#wantedOwner = owner;
     if (nowMs >= this.#leaseEndMs || owner !== this.#owner) return false;
