@@ -221,6 +221,10 @@ const queues: readonly Operation[] = [
     http: () => "/v1/queues/failing/job?id=job-0",
   },
   {
+    name: "search the dead letters for a job",
+    sdk: ({ varve }, id) => varve.job("failing", id).status(),
+  },
+  {
     name: "list the first dead letters",
     sdk: ({ varve }) => varve.admin.queues.deadLetters("failing", { limit: 50 }),
     http: () => "/v1/queues/failing/dead-letters?limit=50",

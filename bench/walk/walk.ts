@@ -10,10 +10,10 @@ const factor = 10;
 /** A cost may grow this much more than its input before it is reported. */
 const tolerance = 1.5;
 /** An excess or an idle wait below this is not reported. An fsync or two fit into it. */
-const noticedMsMin = 15;
+const reportedMsMin = 15;
 
 interface Finding {
-  readonly lostMs: number;
+  readonly excessMs: number;
   readonly text: string;
 }
 
@@ -35,14 +35,14 @@ export async function walk({ directory, isQuick, pairs = isQuick ? 1 : 5, rows }
       const allowedMs = one.elapsedMs * (operation.grows ? factor : 1);
       if (ten.elapsedMs > allowedMs * tolerance) {
         const growth = `${(ten.elapsedMs / one.elapsedMs).toFixed(1)}× for ${operation.grows ? `${factor}× the` : "the same"} input`;
-        findings.push({ lostMs: ten.elapsedMs - allowedMs, text: `${where} takes ${growth}` });
+        findings.push({ excessMs: ten.elapsedMs - allowedMs, text: `${where} takes ${growth}` });
       }
-      findings.push({ lostMs: idleMs, text: `${where} waits while both sides are idle` });
+      findings.push({ excessMs: idleMs, text: `${where} waits while both main threads are idle` });
     }
   }
-  const noticed = findings.filter(({ lostMs }) => lostMs >= noticedMsMin).sort((a, b) => b.lostMs - a.lostMs);
-  process.stdout.write(`\n${noticed.length} findings\n`);
-  for (const { lostMs, text } of noticed) process.stdout.write(`${lostMs.toFixed(0).padStart(6)} ms  ${text}\n`);
+  const noticed = findings.filter(({ excessMs }) => excessMs >= reportedMsMin).sort((a, b) => b.excessMs - a.excessMs);
+  process.stdout.write(`\nFindings: ${noticed.length}\n`);
+  for (const { excessMs, text } of noticed) process.stdout.write(`${excessMs.toFixed(0).padStart(6)} ms  ${text}\n`);
 }
 
 /** The medians on each site, after one call that is not timed. */

@@ -1,6 +1,8 @@
 // Measures how busy the brokers and the benchmark's own process are.
 
 import type { Admin, BrokerTraffic } from "@varve/client";
+import { withTimeout } from "@varve/runtime";
+import { nodeClock } from "@varve/runtime/node";
 
 /** One broker's averages, including the work for its other clients. Undefined where it does not report a figure. */
 export interface BrokerLoad {
@@ -18,14 +20,21 @@ export interface Load {
   readonly brokersError: string | undefined;
 }
 
-/** Starts a measurement, and returns the function that ends it. A broker that cannot be read fails neither. */
+/** A hung broker would otherwise hold up the report. */
+const readMsMax = 2_000;
+
+/** Starts a measurement, and returns the function that ends it. A broker that does not respond is left out. */
 export async function startLoadMeter(admin: Admin, signal: AbortSignal): Promise<() => Promise<Load>> {
   let brokersError: string | undefined;
   const note = ({ message }: Error): undefined => {
     brokersError ??= message;
   };
   const ids = (await admin.describeCluster({ signal }).catch(note))?.brokers.map(({ id }) => id) ?? [];
-  const readAll = () => Promise.all(ids.map((id) => admin.describeTraffic(id, { signal }).catch(note)));
+  const read = (id: number) =>
+    withTimeout(nodeClock, readMsMax, `broker ${id} did not respond within ${readMsMax} ms`, signal, (within) =>
+      admin.describeTraffic(id, { signal: within }),
+    );
+  const readAll = () => Promise.all(ids.map((id) => read(id).catch(note)));
   const before = await readAll();
   const clientBefore = performance.eventLoopUtilization();
   return async () => {

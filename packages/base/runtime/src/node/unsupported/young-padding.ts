@@ -1,10 +1,10 @@
 // Lets V8 free a fast consumer's buffers in young collections, without flags or forced collections.
 //
-// V8 starts a full collection when buffers have grown past their low point by 64 MiB, or by the old
-// generation's headroom, which in a small heap is 8 MiB. It starts a young collection only when the
-// young buffers reach 32 to 128 MiB. So full collections come first, and take half of a consumer's
-// CPU. Padding is a set of buffers that stay young and alive, so they count towards the last limit
-// only. Their pages are never touched.
+// V8 starts a full collection when buffers have grown past their lowest total since the last one by
+// 64 MiB, or by the old generation's headroom, which in a small heap is 8 MiB. It starts a young
+// collection only when the young buffers reach 32 to 128 MiB. So full collections come first, and take
+// half of a consumer's CPU. *Padding* is a set of buffers that stay young and alive, so they bring only
+// the young collection closer. Their pages are never touched.
 
 import { Buffer } from "node:buffer";
 import process from "node:process";
@@ -13,7 +13,7 @@ import { isDisabled } from "./switch.ts";
 
 const mebibyte = 1_048_576;
 /**
- * A `transfer` subtracts its piece before it adds it again, which lowers the low point. With pieces of 8 MiB that
+ * A `transfer` subtracts its piece before it adds it again, which lowers that lowest total. With pieces of 8 MiB that
  * used up a small heap's headroom, and full collections came back.
  */
 const pieceBytes = 2 * mebibyte;
@@ -21,26 +21,19 @@ const pieceBytes = 2 * mebibyte;
 const earlyBytes = 8 * mebibyte;
 /**
  * The bytes of new buffers after which V8 is made to run a young collection, while the caller holds more than
- * `earlyBytes`. It is higher since a buffer that survives two collections is promoted.
+ * `earlyBytes`. It is higher since a buffer that survives two collections is promoted. On Node 22 that is V8's own
+ * limit, so no padding is left.
  */
 const lateBytes = 32 * mebibyte;
-/**
- * The consumed bytes after which the padding (empty buffers that make V8 run young collections sooner) is moved to
- * new objects. It must be young again between any two collections.
- */
+/** The consumed bytes after which the padding is renewed. It must be young again between any two collections. */
 const renewAfterBytes = mebibyte / 2;
-/**
- * The padding (empty buffers that make V8 run young collections sooner) is allocated or kept when this many bytes
- * are consumed within `busyMsMax`.
- */
+/** The padding is allocated or kept when this many bytes are consumed within `busyMsMax`. */
 const periodBytes = 64 * mebibyte;
 const busyMsMax = 2_000;
+/** The padding is freed after this long without such a period. */
 const idleMs = 10_000;
 
-/**
- * An empty buffer that exists only to make V8 run young collections sooner. It is an ArrayBuffer with `transfer`,
- * which Node has from version 22 on.
- */
+/** One buffer of the padding: an ArrayBuffer with `transfer`, which Node has from version 22 on. */
 interface Piece {
   transfer(length?: number): Piece;
 }
@@ -48,13 +41,11 @@ interface Piece {
 export class YoungPadding {
   readonly #limitBytes: number | undefined;
   readonly #pieces: Piece[] = [];
-  /**
-   * How many of the padding buffers, which make V8 run young collections sooner, are kept in the young generation.
-   * The others are left to be promoted, and then do not count towards V8's limit on young buffers.
-   */
+  /** How many pieces are kept young. The others are left to be promoted, and then have no effect. */
   #youngCount = 0;
   #idleTimer: NodeJS.Timeout | undefined;
   #unrenewedBytes = 0;
+  /** `crowdedBytes` are those consumed while the caller held more than `earlyBytes`. */
   #period = { startMs: performance.now(), bytes: 0, crowdedBytes: 0 };
 
   constructor(nodeVersion: string = process.versions.node) {
