@@ -50,7 +50,8 @@ export async function readStatus(
   const silence = isSilent
     ? "no relay is active: none is running, or none can use both the cluster and these tables"
     : undefined;
-  const setAside = failed > 0 ? `${failed} rows are set aside; see outbox.failed(pool)` : undefined;
+  const setAside =
+    failed > 0 ? `${failed} ${failed === 1 ? "row is" : "rows are"} set aside; see outbox.failed(pool)` : undefined;
   const problems = [stopped ?? silence ?? problem, setAside].filter((one) => typeof one === "string");
   return { backlog, oldestAgeMs, failed, problem: problems.join("; ") || undefined };
 }

@@ -74,7 +74,7 @@ describe("a relay", { timeout }, () => {
         expect.arrayContaining(
           [
             `${waiting.name} has waited for 1\\d min, with a backlog of 2: the rows for ${late} are waiting`,
-            `${rejected.name} has waited .*: 1 rows are set aside`,
+            `${rejected.name} has waited .*: 1 row is set aside`,
             `${stopped.name} has waited .*: stopped: 3 rows were sent`,
             `${dropped.name} has waited .*run outbox.sql in a migration`,
           ].map((pattern) => expect.stringMatching(pattern)),
