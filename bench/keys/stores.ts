@@ -59,6 +59,9 @@ export async function emmettKeys(resources: AsyncDisposableStack): Promise<OpenK
   };
 }
 
+/** A JetStream cluster can give this error just after it has acked the previous write of a subject. */
+const subjectInFlight = 10_164;
+
 /** One stream, with a subject per key, and a client of its leader. Needs nats-server 2.10 or newer. */
 export async function jetStreamKeys(
   resources: AsyncDisposableStack,
@@ -96,10 +99,13 @@ export async function jetStreamKeys(
       async append(text) {
         const condition = headers();
         condition.set("Nats-Expected-Last-Subject-Sequence", `${sequence}`);
-        const reply = await connection.request(`keys.${key}`, text, { headers: condition, timeout: 60_000 });
-        const { seq, error } = reply.json<{ seq: number; error?: { description: string } }>();
-        if (error !== undefined) throw new Error(error.description);
-        sequence = seq;
+        for (let isStored = false; !isStored;) {
+          const reply = await connection.request(`keys.${key}`, text, { headers: condition, timeout: 60_000 });
+          const { seq, error } = reply.json<{ seq: number; error?: { err_code: number; description: string } }>();
+          if (error !== undefined && error.err_code !== subjectInFlight) throw new Error(error.description);
+          isStored = error === undefined;
+          if (isStored) sequence = seq;
+        }
       },
     };
   };

@@ -153,12 +153,12 @@ const lookupRow = rowOfPairs(
     }
     const times: number[] = [];
     const indexedBytes = await load(true, async (varve) => {
-      for (let at = 0; at < historyKeys; at++) {
+      for (let at = -(isQuick ? 0 : 2 * historyKeys); at < historyKeys; at++) {
         const startMs = performance.now();
-        const { records } = await varve.key("keys", `history-${(at * 7) % historyKeys}`).read();
+        const { records } = await varve.key("keys", `history-${Math.abs(at * 773) % historyKeys}`).read();
         if (records.length !== 10) throw new Error(`a history has ${records.length} records`);
-        // The first half compiles the code.
-        if (2 * at >= historyKeys) times.push(performance.now() - startMs);
+        // The first two rounds compile the code.
+        if (at >= 0) times.push(performance.now() - startMs);
       }
     });
     times.sort((one, other) => one - other);

@@ -21,7 +21,7 @@ function withKeys(scenario): Promise<void> {
     const readCommitted = log.readCommitted.bind(log);
     using reads = vi.spyOn(log, "readCommitted");
     const { keys } = grpcCaller({ ...ports, address: "broker:7070", callTimeoutMs: 60_000 });
-    const request = (entries, maxWaitMs = 1_000) => ({ id, leaderEpoch: undefined, maxWaitMs, entries });
+    const request = (entries, maxWaitMs = 1_000) => ({ topicId: id.topicId, maxWaitMs, entries });
     await scenario({
       world,
       varve,

@@ -1,6 +1,6 @@
 // Reads and conditional appends of single keys. keys.proto describes the fields.
 
-import type { Offset, PartitionId } from "@varve/model";
+import type { Offset, TopicId } from "@varve/model";
 import type { Outcome } from "./outcome.ts";
 
 /** A place in a partition, up to which a key was read. */
@@ -9,10 +9,9 @@ export interface KeyPosition {
   readonly epoch: number;
 }
 
-/** A call about some keys of one partition. */
+/** A call about some keys of one topic, to the leader of their partitions. */
 export interface KeyRequest<Entry> {
-  readonly id: PartitionId;
-  readonly leaderEpoch: number | undefined;
+  readonly topicId: TopicId;
   readonly maxWaitMs: number;
   readonly entries: readonly Entry[];
 }

@@ -3283,15 +3283,11 @@ export interface KeyRead {
 
 export interface ReadKeysRequestInput {
   topicId?: Uint8Array | undefined;
-  partition?: number | undefined;
-  leaderEpoch?: number | undefined;
   maxWaitMs?: number | undefined;
   entries?: readonly KeyReadInput[] | undefined;
 }
 export interface ReadKeysRequest {
   topicId: Uint8Array;
-  partition: number;
-  leaderEpoch?: number | undefined;
   maxWaitMs: number;
   entries: readonly KeyRead[];
 }
@@ -3342,15 +3338,11 @@ export interface KeyAppend {
 
 export interface AppendKeysRequestInput {
   topicId?: Uint8Array | undefined;
-  partition?: number | undefined;
-  leaderEpoch?: number | undefined;
   maxWaitMs?: number | undefined;
   entries?: readonly KeyAppendInput[] | undefined;
 }
 export interface AppendKeysRequest {
   topicId: Uint8Array;
-  partition: number;
-  leaderEpoch?: number | undefined;
   maxWaitMs: number;
   entries: readonly KeyAppend[];
 }

@@ -1488,11 +1488,9 @@ export const KeyRead: Table = () => ({ name: "KeyRead", fields: [
   { number: 5, name: "follows", type: "bool" },
 ] });
 export const ReadKeysRequest: Table = () => ({ name: "ReadKeysRequest", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
-  { number: 2, name: "partition", type: "int32", isInId: true },
-  { number: 3, name: "leaderEpoch", type: "int32", label: "optional" },
-  { number: 4, name: "maxWaitMs", type: "uint32" },
-  { number: 5, name: "entries", type: KeyRead, label: "repeated" },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid" },
+  { number: 2, name: "maxWaitMs", type: "uint32" },
+  { number: 3, name: "entries", type: KeyRead, label: "repeated" },
 ] });
 export const KeyRecord: Table = () => ({ name: "KeyRecord", fields: [
   { number: 1, name: "offset", type: "int64", as: "offset" },
@@ -1515,11 +1513,9 @@ export const KeyAppend: Table = () => ({ name: "KeyAppend", fields: [
   { number: 3, name: "isUnconditional", type: "bool" },
 ] });
 export const AppendKeysRequest: Table = () => ({ name: "AppendKeysRequest", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
-  { number: 2, name: "partition", type: "int32", isInId: true },
-  { number: 3, name: "leaderEpoch", type: "int32", label: "optional" },
-  { number: 4, name: "maxWaitMs", type: "uint32" },
-  { number: 5, name: "entries", type: KeyAppend, label: "repeated" },
+  { number: 1, name: "topicId", type: "bytes", as: "uuid" },
+  { number: 2, name: "maxWaitMs", type: "uint32" },
+  { number: 3, name: "entries", type: KeyAppend, label: "repeated" },
 ] });
 export const KeyAppendResult: Table = () => ({ name: "KeyAppendResult", fields: [
   { number: 1, name: "error", type: Error },

@@ -17,6 +17,7 @@ import {
   producerIdOf,
   RecordReader,
 } from "@varve/record";
+import type { BrokerContext } from "../context.ts";
 import { produce } from "../handlers/produce.ts";
 import type { KeyCall } from "./key-call.ts";
 import { KeySearch } from "./key-search.ts";
@@ -25,12 +26,11 @@ import { KeySearch } from "./key-search.ts";
 const commitMsMax = 30_000;
 const overtaken: Failure = { code: "OFFSET_NOT_AVAILABLE", message: "the key has records that are yet to be checked" };
 
-/** @throws {ClusterError} @throws {DiskError} */
-export async function appendKey(call: KeyCall, entry: KeyAppend): Promise<KeyAppendResult> {
+/** @param key that of the batch. @throws {ClusterError} @throws {DiskError} */
+export async function appendKey(call: KeyCall, key: Uint8Array, entry: KeyAppend): Promise<KeyAppendResult> {
   const { batch, after } = entry;
   const { context, partition, leadership, index } = call;
   const { log, id } = partition;
-  const key = keyOf(call, batch);
   const hash = keyHashOf(key);
   // A compaction may have removed a record after the position, and then its tombstone.
   const isComplete = () => call.has(after) && after.offset >= log.cleaning.targetOffset;
@@ -52,9 +52,9 @@ export async function appendKey(call: KeyCall, entry: KeyAppend): Promise<KeyApp
         throw new ClusterError(result.failure.code, result.failure.message, result.failure);
       call.checkLeader();
     }
-    const { first, obstacle, reached } = await call.searches.run(() => {
+    const { first, obstacle, reached } = await call.budget.searches.run(() => {
       // Without a limit, a busy key or a long history would keep the call going. The client retries this entry alone.
-      if (call.isLate && call.readBytes > 0) throw errorOf(overtaken);
+      if (call.budget.isLate && call.budget.readBytes > 0) throw errorOf(overtaken);
       return findFirst(call, key, checked, entry);
     });
     if (first !== undefined) {
@@ -86,7 +86,7 @@ async function findFirst(call: KeyCall, key: Uint8Array, from: number, { batch, 
 }
 
 /** Returns the key of a batch's records. @throws {ClusterError} unless the batch is fit for a conditional append. */
-function keyOf({ context }: KeyCall, batch: Uint8Array): Uint8Array {
+export function keyOfBatch(context: BrokerContext, batch: Uint8Array): Uint8Array {
   const invalid = () =>
     new ClusterError("INVALID_RECORD", "an append needs an uncompressed batch of one key, without a producer id");
   const reader = new RecordReader(context.compression);

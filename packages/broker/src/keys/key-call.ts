@@ -1,17 +1,13 @@
-// What the entries of one call about keys share: the leadership, a time to wait, and the size of the response.
+// The part of a call about keys that concerns one partition: its leadership, its index, and waits for either.
 
 import type { KeyPosition } from "@varve/api";
 import { epochBefore, type LogKeys } from "@varve/log";
 import { ClusterError, errorOf, getOrInsert, type Offset, throwIfFailed } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
-import { onAbort, Semaphore, TimeSlicer } from "@varve/runtime";
+import { onAbort } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
+import type { CallBudget } from "./call-budget.ts";
 import type { SharedBarrier } from "./shared-barrier.ts";
-
-/** The size of a call's records. Only its first record may exceed it. */
-const responseBytesMax = 4_194_304;
-/** The most entries of one call that read the log at once. */
-const searchesMax = 8;
 
 type Unsubscribe = () => void;
 /** Calls `wake` at some event, until the result is called. */
@@ -26,7 +22,7 @@ export interface KeyCallOptions {
   readonly partition: Partition;
   readonly leadership: Leadership;
   readonly index: LogKeys;
-  readonly maxWaitMs: number;
+  readonly budget: CallBudget;
   readonly signal: AbortSignal;
 }
 
@@ -36,15 +32,8 @@ export class KeyCall {
   readonly leadership: Leadership;
   readonly index: LogKeys;
   readonly signal: AbortSignal;
-  /** A search holds a permit, since it holds a batch in memory. */
-  readonly searches: Semaphore = new Semaphore(searchesMax);
-  /** Shared, because many short searches of cached batches would otherwise never yield. */
-  readonly slicer: TimeSlicer;
-  /** How much of the log the call's searches have read. */
-  readBytes = 0;
+  readonly budget: CallBudget;
   readonly #barrier: SharedBarrier;
-  readonly #deadlineMs: number;
-  #responseBytes = 0;
 
   constructor(options: KeyCallOptions) {
     this.context = options.context;
@@ -52,25 +41,12 @@ export class KeyCall {
     this.leadership = options.leadership;
     this.index = options.index;
     this.signal = options.signal;
-    this.slicer = new TimeSlicer(options.context.clock);
+    this.budget = options.budget;
     this.#barrier = options.barrier;
-    this.#deadlineMs = options.context.clock.monotonicMs() + options.maxWaitMs;
   }
 
   get name(): string {
     return `${this.partition.topicName}-${this.partition.id.partition}`;
-  }
-
-  /** Whether the call's `maxWaitMs` has passed. */
-  get isLate(): boolean {
-    return this.context.clock.monotonicMs() > this.#deadlineMs;
-  }
-
-  /** Counts a record of the response. @returns false if it does not fit. */
-  reserve(bytes: number): boolean {
-    if (this.#responseBytes > 0 && this.#responseBytes + bytes > responseBytesMax) return false;
-    this.#responseBytes += bytes;
-    return true;
   }
 
   /**
@@ -112,7 +88,7 @@ export class KeyCall {
    * @returns false at once if the time is up.
    * @throws as `checkLeader`.
    */
-  async wait(subscribe: Subscribe, deadlineMs: number = this.#deadlineMs): Promise<boolean> {
+  async wait(subscribe: Subscribe, deadlineMs: number = this.budget.deadlineMs): Promise<boolean> {
     const { clock } = this.context;
     const leftMs = deadlineMs - clock.monotonicMs();
     this.checkLeader();

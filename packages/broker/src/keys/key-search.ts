@@ -81,7 +81,7 @@ export class KeySearch {
    */
   async run(): Promise<void> {
     const { key, from, until, isBackward = false } = this.#options;
-    const { index, slicer } = this.#call;
+    const { index, budget } = this.#call;
     const hash = keyHashOf(key);
     this.#call.checkLeader();
     while (!this.#isOver && this.reached !== (isBackward ? from : until)) {
@@ -92,7 +92,7 @@ export class KeySearch {
       if (found.kind === "unindexed") return this.#onUnindexed(found);
       for (let at = 0; at < found.offsets.length && !this.#isOver;) {
         at = await this.#read(found.offsets, at);
-        if (slicer.shouldYield) await slicer.yieldNow();
+        if (budget.slicer.shouldYield) await budget.slicer.yieldNow();
         this.#call.checkLeader();
         if (this.#isOver || isBackward || this.#readBytes < readBytesMax || at === found.offsets.length) continue;
         this.#endAt(found.offsets[at]!);
@@ -180,7 +180,7 @@ export class KeySearch {
 
   #countRead(bytes: number): void {
     this.#readBytes += bytes;
-    this.#call.readBytes += bytes;
+    this.#call.budget.readBytes += bytes;
   }
 
   #endAt(offset: number): void {

@@ -1,12 +1,14 @@
 // Serves the keys of topics with `key.index`, and reports the indexes' memory and health.
 
-import type { KeyApi, KeyRequest, Outcome } from "@varve/api";
-import { ClusterError, errorOf, type Failure, throwIfFailed } from "@varve/model";
+import type { KeyApi, KeyAppend, KeyRead, KeyRequest, Outcome } from "@varve/api";
+import { ClusterError, errorOf, type Failure, getOrInsert, type PartitionId, throwIfFailed } from "@varve/model";
+import { partitionForKey } from "@varve/record";
 import { resourceHolder } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import type { LocalFinding } from "../health-sources.ts";
 import { unreadable } from "../local-logs/unreadable.ts";
-import { appendKey } from "./append-key.ts";
+import { appendKey, keyOfBatch } from "./append-key.ts";
+import { CallBudget } from "./call-budget.ts";
 import { KeyCall } from "./key-call.ts";
 import { readKey } from "./read-key.ts";
 import { SharedBarrier } from "./shared-barrier.ts";
@@ -53,8 +55,8 @@ export function createKeys(context: BrokerContext): KeyApi {
   });
 
   /** @throws {ClusterError} unless this broker leads the partition, and that has an index. */
-  function open(request: KeyRequest<unknown>, signal: AbortSignal): KeyCall {
-    const led = partitions.led(request.id, request.leaderEpoch);
+  function open(id: PartitionId, budget: CallBudget, signal: AbortSignal): KeyCall {
+    const led = partitions.led(id, undefined);
     if (led.kind === "failed") throw errorOf(led.failure);
     const { topicName, config, log } = led.partition;
     if (!config["key.index"]) {
@@ -63,19 +65,35 @@ export function createKeys(context: BrokerContext): KeyApi {
     }
     if (log.keys === undefined)
       throw new ClusterError("OFFSET_NOT_AVAILABLE", `${topicName}: its key index is starting`);
-    return new KeyCall({ context, barrier, ...led, index: log.keys, maxWaitMs: request.maxWaitMs, signal });
+    return new KeyCall({ context, barrier, ...led, index: log.keys, budget, signal });
+  }
+
+  /** Returns a function that finds the part of one call for a key's partition. */
+  function router({ topicId, maxWaitMs }: KeyRequest<unknown>, signal: AbortSignal): (key: Uint8Array) => KeyCall {
+    const budget = new CallBudget(clock, maxWaitMs);
+    const count = context.metadata.image.topics.get(topicId)?.partitions.size ?? 1;
+    const calls = new Map<number, KeyCall>();
+    return (key) => {
+      const partition = partitionForKey(key, count);
+      return getOrInsert(calls, partition, () => open({ topicId, partition }, budget, signal));
+    };
   }
 
   return {
     async readKeys(request, signal) {
       const { entries } = request;
       if (entries.some(({ follows }) => !follows)) throwIfFailed(await barrier.pass(signal));
-      const call = open(request, signal);
-      return Promise.all(entries.map((entry) => settled(readKey(call, entry), signal)));
+      const callFor = router(request, signal);
+      const read = async (entry: KeyRead) => readKey(callFor(entry.key), entry);
+      return Promise.all(entries.map((entry) => settled(read(entry), signal)));
     },
     async appendKeys(request, signal) {
-      const call = open(request, signal);
-      return Promise.all(request.entries.map((entry) => settled(appendKey(call, entry), signal)));
+      const callFor = router(request, signal);
+      const append = async (entry: KeyAppend) => {
+        const key = keyOfBatch(context, entry.batch);
+        return appendKey(callFor(key), key, entry);
+      };
+      return Promise.all(request.entries.map((entry) => settled(append(entry), signal)));
     },
   };
 }

@@ -2,7 +2,7 @@
 
 import type { KeyPage, KeyPosition, KeyRead, KeyRecord } from "@varve/api";
 import { ClusterError, errorOf, topicConfigTable } from "@varve/model";
-import { keyHashOf, partitionForKey } from "@varve/record";
+import { keyHashOf } from "@varve/record";
 import { unknownEndFailure } from "../local-logs/unknown-end.ts";
 import type { KeyCall, Subscribe } from "./key-call.ts";
 import { KeySearch, type Obstacle, readBytesMax } from "./key-search.ts";
@@ -16,7 +16,6 @@ const recordBytesMax: number = topicConfigTable["max.message.bytes"].max;
 /** @throws {ClusterError} @throws {DiskError} */
 export async function readKey(call: KeyCall, read: KeyRead): Promise<KeyPage> {
   const { partition, leadership, index } = call;
-  checkPlacement(call, read.key);
   const hash = keyHashOf(read.key);
   for (let { after } = read; ;) {
     const unknownEnd = unknownEndFailure(partition, leadership);
@@ -27,7 +26,7 @@ export async function readKey(call: KeyCall, read: KeyRead): Promise<KeyPage> {
     const end = Math.max(leadership.highWatermark, after?.offset ?? 0);
     if (after !== undefined && !call.has(after)) await failAsLost(call, after.offset);
     const start = after ?? call.positionAt(Math.min(end, partition.log.logStart));
-    const { page, obstacle } = await call.searches.run(() => readPage(call, read, start, end));
+    const { page, obstacle } = await call.budget.searches.run(() => readPage(call, read, start, end));
     if (after !== undefined && !call.has(after)) await failAsLost(call, after.offset);
     // Retention may have deleted records from the middle of what was read.
     if (start.offset < Math.min(end, partition.log.logStart)) continue;
@@ -61,7 +60,7 @@ async function readPage(
   const records: KeyRecord[] = [];
   if (limit === 0) return { page: { records, next: call.positionAt(until), more: false } };
   // A call's other keys have read enough, so this one has to ask again.
-  if (call.readBytes >= readBytesMax) return { page: { records, next: start, more: true } };
+  if (call.budget.readBytes >= readBytesMax) return { page: { records, next: start, more: true } };
   let bytes = 0;
   let isFull = false;
   const search = new KeySearch(call, {
@@ -78,7 +77,7 @@ async function readPage(
           `${call.name}: ${problem}; a read of a key takes ${recordBytesMax}`,
         );
       }
-      isFull = !call.reserve(content.length + recordOverheadBytes);
+      isFull = !call.budget.reserve(content.length + recordOverheadBytes);
       if (isFull) return "end before";
       records.push({ ...record, content: content.slice() });
       bytes += content.length + recordOverheadBytes;
@@ -93,12 +92,6 @@ async function readPage(
     more: isLatest ? isFull : reached < until,
   };
   return { page, obstacle };
-}
-
-/** @throws {ClusterError} INVALID_REQUEST unless the key belongs in the call's partition. */
-function checkPlacement({ context, partition: { id }, name }: KeyCall, key: Uint8Array): void {
-  const own = partitionForKey(key, context.metadata.image.topics.get(id.topicId)?.partitions.size ?? 1);
-  if (own !== id.partition) throw new ClusterError("INVALID_REQUEST", `${name}: the key belongs in partition ${own}`);
 }
 
 async function failAsLost(call: KeyCall, offset: number): Promise<never> {

@@ -18,8 +18,7 @@ const start = toOffset(0);
 const offsetsOf = ({ id }: Target) => [{ id, offset: start, leaderEpoch: undefined, metadata: "changed" }];
 const key = Uint8Array.of(1);
 const keyRequest = <Entry>(id: Target["id"], entry: Entry) => ({
-  id,
-  leaderEpoch: undefined,
+  topicId: id.topicId,
   maxWaitMs: 1_000,
   entries: [entry],
 });

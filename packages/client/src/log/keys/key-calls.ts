@@ -1,8 +1,8 @@
-// Sends the reads and appends of single keys to their leaders. Those of one turn share a call per partition. One that
+// Sends the reads and appends of single keys to their leaders. Those of one turn share a call per topic and leader. One that
 // has to wait, or fails for now, is repeated on its own, so that it holds up no other key.
 
 import type { KeyApi, KeyAppend, KeyAppendResult, KeyPage, KeyRead, KeyRequest, Outcome } from "@varve/api";
-import { ClusterError, errorTable, type Failure, getOrInsert, partitionKey, type TopicId } from "@varve/model";
+import { ClusterError, errorTable, type Failure, getOrInsert, type TopicId } from "@varve/model";
 import { KeyedMutex, untilAborted } from "@varve/runtime";
 import { FinalError, isTransient } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
@@ -38,7 +38,7 @@ interface Operation<Entry, Value> {
   readonly what: string;
   readonly bytesOf: (entry: Entry) => number;
   readonly call: (api: KeyApi, request: KeyRequest<Entry>, signal: AbortSignal) => Promise<readonly Outcome<Value>[]>;
-  /** The next shared call to each partition. */
+  /** The next shared call for each topic and leader. */
   readonly next: Map<string, { readonly items: Queued<Entry, Value>[]; bytes: number }>;
 }
 
@@ -93,7 +93,8 @@ export class KeyCalls {
     signal: AbortSignal | undefined,
   ): Promise<Value> {
     signal?.throwIfAborted();
-    const key = partitionKey(place);
+    const known = this.context.metadata.get(place.topic);
+    const key = `${place.topicId} ${known?.kind === "known" ? known.partitions[place.partition]?.leader : undefined}`;
     const bytes = operation.bytesOf(item.entry);
     const open = operation.next.get(key);
     if (open?.items.length === entriesPerCallMax || (open?.bytes ?? 0) + bytes > sharedBytesMax)
@@ -117,6 +118,7 @@ export class KeyCalls {
     }
   }
 
+  /** @param place that of the first entry. An entry that has another leader by now fails, and is repeated. */
   async #sendShared<Entry, Value>(
     operation: Operation<Entry, Value>,
     place: KeyPlace,
@@ -168,8 +170,8 @@ export class KeyCalls {
         failsFast: isShared,
         isPoll: !isShared,
         uploadMs: pollMs ?? 0,
-        entryOf({ topic, topicId }, id, leaderEpoch) {
-          if (id.topicId === topicId) return { id, leaderEpoch, maxWaitMs, entries };
+        entryOf({ topic, topicId }, id) {
+          if (id.topicId === topicId) return { topicId, maxWaitMs, entries };
           throw new FinalError(
             new ClusterError("INCONSISTENT_TOPIC_ID", `topic ${topic} was deleted and created again`),
           );

@@ -3269,14 +3269,12 @@ export type KeyReadInput = {
 };
 
 export type ReadKeysRequest = {
-  readonly id: PartitionId;
-  readonly leaderEpoch: number | undefined;
+  readonly topicId: TopicId;
   readonly maxWaitMs: number;
   readonly entries: readonly KeyRead[];
 };
 export type ReadKeysRequestInput = {
-  readonly id: PartitionId;
-  readonly leaderEpoch?: number | undefined;
+  readonly topicId?: TopicId | undefined;
   readonly maxWaitMs?: number | undefined;
   readonly entries?: readonly KeyReadInput[] | undefined;
 };
@@ -3309,14 +3307,12 @@ export type KeyAppendInput = {
 };
 
 export type AppendKeysRequest = {
-  readonly id: PartitionId;
-  readonly leaderEpoch: number | undefined;
+  readonly topicId: TopicId;
   readonly maxWaitMs: number;
   readonly entries: readonly KeyAppend[];
 };
 export type AppendKeysRequestInput = {
-  readonly id: PartitionId;
-  readonly leaderEpoch?: number | undefined;
+  readonly topicId?: TopicId | undefined;
   readonly maxWaitMs?: number | undefined;
   readonly entries?: readonly KeyAppendInput[] | undefined;
 };

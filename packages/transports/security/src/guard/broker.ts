@@ -92,16 +92,16 @@ export function guardBroker(api: BrokerApi, caller: Caller, topics: TopicAccess)
     listOffsets: (entries, signal) =>
       runAllowed(entries, onPartition("describe"), (allowed) => api.listOffsets(allowed.map(withAllowedScan), signal)),
     async readKeys(request, signal) {
-      await topics.learn([request.id], signal);
-      throwIfFailed(topics.check("read", request.id));
+      await topics.learn([request], signal);
+      throwIfFailed(topics.check("read", request));
       const pages = await api.readKeys(request, signal);
       // The permission may have been revoked during a long poll.
-      throwIfFailed(topics.check("read", request.id));
+      throwIfFailed(topics.check("read", request));
       return pages;
     },
     async appendKeys(request, signal) {
-      await topics.learn([request.id], signal);
-      throwIfFailed(topics.check("write", request.id));
+      await topics.learn([request], signal);
+      throwIfFailed(topics.check("write", request));
       return api.appendKeys(request, signal);
     },
     endOfEpoch(lookup) {
