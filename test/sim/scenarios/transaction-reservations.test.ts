@@ -100,21 +100,25 @@ test(
   }),
 );
 
-test("a producer goes on if it loses its coordinator and a partition that it no longer writes to", async () => {
-  await using cluster = await startCluster({ brokers: 3, clock: "virtual", seed: 1, config });
-  const varve = await cluster.connect({ onWarning() {} });
-  const send = (topic) => cluster.run(varve.transaction((tx) => tx.send(topic, { value: "" }), options));
-  await cluster.run(
-    varve.admin.createTopics([{ name: "main" }, { name: "solo", replicationFactor: 1, partitions: 1 }]),
-  );
-  await send("main");
-  const { leader } = (await cluster.run(varve.admin.describeTopic("__transaction_state"))).partitions[0];
-  await cluster.run(varve.admin.reassignPartitions([{ topic: "solo", partition: 0, replicas: [leader] }]));
-  await cluster.pass(10_000);
-  await send("solo");
-  await cluster.pass(1_000);
-  cluster.kill(leader);
-  for (let count = 0; count < 3; count++) await send("main");
-  await cluster.pass(1_000);
-  expect(await cluster.run(varve.admin.transactions.describe("id"))).toMatchObject({ state: "CompleteCommit" });
-});
+test.each([0, 61_000])(
+  "a producer goes on %i ms after losing its coordinator and a partition that it has left",
+  async (idleMs) => {
+    await using cluster = await startCluster({ brokers: 3, clock: "virtual", seed: 1, config });
+    const varve = await cluster.connect({ onWarning() {} });
+    const send = (topic) => cluster.run(varve.transaction((tx) => tx.send(topic, { value: "" }), options));
+    await cluster.run(
+      varve.admin.createTopics([{ name: "main" }, { name: "solo", replicationFactor: 1, partitions: 1 }]),
+    );
+    await send("main");
+    const { leader } = (await cluster.run(varve.admin.describeTopic("__transaction_state"))).partitions[0];
+    await cluster.run(varve.admin.reassignPartitions([{ topic: "solo", partition: 0, replicas: [leader] }]));
+    await cluster.pass(10_000);
+    await send("solo");
+    await cluster.pass(1_000);
+    cluster.kill(leader);
+    await cluster.pass(idleMs);
+    for (let count = 0; count < 3; count++) await send("main");
+    await cluster.pass(1_000);
+    expect(await cluster.run(varve.admin.transactions.describe("id"))).toMatchObject({ state: "CompleteCommit" });
+  },
+);

@@ -44,6 +44,8 @@ export interface InitTransactionsRequest {
    * of the id's holder changes nothing, not even the timeout, and returns the holder's identity.
    */
   readonly producerKey?: string | undefined;
+  /** As in {@link EndTransactionRequest}, for the epoch of `current`. */
+  readonly sent?: readonly PartitionId[] | undefined;
 }
 
 export interface EndTransactionRequest extends TransactionalProducer {

@@ -2241,17 +2241,35 @@ export interface ProducerIdentity {
   producerEpoch: number;
 }
 
+export interface SentPartitionInput {
+  topicId?: Uint8Array | undefined;
+  partition?: number | undefined;
+}
+export interface SentPartition {
+  topicId: Uint8Array;
+  partition: number;
+}
+
+export interface SentPartitionsInput {
+  partitions?: readonly SentPartitionInput[] | undefined;
+}
+export interface SentPartitions {
+  partitions: readonly SentPartition[];
+}
+
 export interface InitTransactionsRequestInput {
   transactionalId?: string | undefined;
   timeoutMs?: number | undefined;
   current?: ProducerIdentityInput | null | undefined;
   producerKey?: string | undefined;
+  sent?: SentPartitionsInput | null | undefined;
 }
 export interface InitTransactionsRequest {
   transactionalId: string;
   timeoutMs: number;
   current: ProducerIdentity | null;
   producerKey: string;
+  sent: SentPartitions | null;
 }
 
 export interface InitTransactionsResponseInput {
@@ -2277,22 +2295,6 @@ export interface CommitOffsetsInTransactionResponseInput {
 }
 export interface CommitOffsetsInTransactionResponse {
   results: readonly OffsetCommitResult[];
-}
-
-export interface SentPartitionInput {
-  topicId?: Uint8Array | undefined;
-  partition?: number | undefined;
-}
-export interface SentPartition {
-  topicId: Uint8Array;
-  partition: number;
-}
-
-export interface SentPartitionsInput {
-  partitions?: readonly SentPartitionInput[] | undefined;
-}
-export interface SentPartitions {
-  partitions: readonly SentPartition[];
 }
 
 export interface EndTransactionRequestInput {

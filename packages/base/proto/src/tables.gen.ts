@@ -1009,11 +1009,19 @@ export const ProducerIdentity: Table = () => ({ name: "ProducerIdentity", fields
   { number: 1, name: "producerId", type: "int64" },
   { number: 2, name: "producerEpoch", type: "int32" },
 ] });
+export const SentPartition: Table = () => ({ name: "SentPartition", fields: [
+  { number: 1, name: "topicId", type: "bytes", as: "uuid" },
+  { number: 2, name: "partition", type: "int32" },
+] });
+export const SentPartitions: Table = () => ({ name: "SentPartitions", fields: [
+  { number: 1, name: "partitions", type: SentPartition, label: "repeated" },
+] });
 export const InitTransactionsRequest: Table = () => ({ name: "InitTransactionsRequest", fields: [
   { number: 1, name: "transactionalId", type: "string" },
   { number: 2, name: "timeoutMs", type: "int32" },
   { number: 3, name: "current", type: ProducerIdentity },
   { number: 4, name: "producerKey", type: "string" },
+  { number: 5, name: "sent", type: SentPartitions },
 ] });
 export const InitTransactionsResponse: Table = () => ({ name: "InitTransactionsResponse", fields: [
   { number: 1, name: "producer", type: ProducerIdentity },
@@ -1025,13 +1033,6 @@ export const CommitOffsetsInTransactionRequest: Table = () => ({ name: "CommitOf
 ] });
 export const CommitOffsetsInTransactionResponse: Table = () => ({ name: "CommitOffsetsInTransactionResponse", fields: [
   { number: 1, name: "results", type: OffsetCommitResult, label: "repeated" },
-] });
-export const SentPartition: Table = () => ({ name: "SentPartition", fields: [
-  { number: 1, name: "topicId", type: "bytes", as: "uuid" },
-  { number: 2, name: "partition", type: "int32" },
-] });
-export const SentPartitions: Table = () => ({ name: "SentPartitions", fields: [
-  { number: 1, name: "partitions", type: SentPartition, label: "repeated" },
 ] });
 export const EndTransactionRequest: Table = () => ({ name: "EndTransactionRequest", fields: [
   { number: 1, name: "transactionalId", type: "string" },

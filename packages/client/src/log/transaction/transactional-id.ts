@@ -135,17 +135,26 @@ export class TransactionalId {
     );
   }
 
+  get #sentList(): readonly PartitionId[] | undefined {
+    return this.#sent.size <= entriesMax ? [...this.#sent.values()] : undefined;
+  }
+
   #init(timeoutMs: number, signal: AbortSignal): Promise<ProducerIdentity> {
     this.#unused = undefined;
     this.#timeoutMs = timeoutMs;
-    const request = { transactionalId: this.name, timeoutMs, current: this.#identity, producerKey: this.#producerKey };
+    const request = {
+      transactionalId: this.name,
+      timeoutMs,
+      current: this.#identity,
+      producerKey: this.#producerKey,
+      sent: this.#sentList,
+    };
     return this.#call("initializing", (transactions, within) => transactions.initTransactions(request, within), signal);
   }
 
   #end(transactions: TransactionApi, outcome: TransactionOutcome, signal: AbortSignal): Promise<ProducerIdentity> {
-    const sent = this.#sent.size <= entriesMax ? [...this.#sent.values()] : undefined;
     return transactions.endTransaction(
-      { transactionalId: this.name, ...this.#identity!, outcome, protocol: 2, sent },
+      { transactionalId: this.name, ...this.#identity!, outcome, protocol: 2, sent: this.#sentList },
       signal,
     );
   }

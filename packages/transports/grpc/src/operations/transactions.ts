@@ -34,17 +34,23 @@ export const transactionOperations: Operations<TransactionApi> = defineOperation
     initTransactions: {
       route: "coordinator",
       request: {
-        decode: ({ transactionalId, timeoutMs, current, producerKey }) => [
+        decode: ({ transactionalId, timeoutMs, current, producerKey, sent }) => [
           {
             transactionalId: toTransactionalId(transactionalId),
             timeoutMs,
             current: current && toProducer(current),
             producerKey: toProducerKey(producerKey),
+            ...(sent && { sent: sent.partitions }),
           },
         ],
         // A larger timeout would wrap around to one that the coordinator might accept.
-        encode: (request) => ({ ...request, timeoutMs: Math.min(request.timeoutMs, 0x7fff_ffff) }),
+        encode: ({ timeoutMs, sent, ...request }) => ({
+          ...request,
+          timeoutMs: Math.min(timeoutMs, 0x7fff_ffff),
+          sent: sent && { partitions: sent },
+        }),
       },
+      bounds: { partitions: entriesMax },
       result: producerResult,
     },
     commitOffsetsInTransaction: {

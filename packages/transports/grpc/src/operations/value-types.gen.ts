@@ -68,7 +68,7 @@ export interface GroupService {
 
 export interface TransactionService {
   readonly findTransactionCoordinator: Rpc<ValueCodec<FindTransactionCoordinatorRequestInput, FindTransactionCoordinatorRequest, never>, ValueCodec<FindTransactionCoordinatorResponseInput, FindTransactionCoordinatorResponse, never>>;
-  readonly initTransactions: Rpc<ValueCodec<InitTransactionsRequestInput, InitTransactionsRequest, never>, ValueCodec<InitTransactionsResponseInput, InitTransactionsResponse, never>>;
+  readonly initTransactions: Rpc<ValueCodec<InitTransactionsRequestInput, InitTransactionsRequest, "partitions">, ValueCodec<InitTransactionsResponseInput, InitTransactionsResponse, never>>;
   readonly commitOffsetsInTransaction: Rpc<ValueCodec<CommitOffsetsInTransactionRequestInput, CommitOffsetsInTransactionRequest, "topics" | "offsets" | "redriveTargets">, ValueCodec<CommitOffsetsInTransactionResponseInput, CommitOffsetsInTransactionResponse, "results">>;
   readonly endTransaction: Rpc<ValueCodec<EndTransactionRequestInput, EndTransactionRequest, "partitions">, ValueCodec<EndTransactionResponseInput, EndTransactionResponse, never>>;
   readonly listTransactions: Rpc<ValueCodec<ListTransactionsRequestInput, ListTransactionsRequest, never>, ValueCodec<ListTransactionsResponseInput, ListTransactionsResponse, "transactions">>;
@@ -2313,17 +2313,26 @@ export type InitTransactionsResponseInput = {
   readonly producer?: ProducerIdentityInput | undefined;
 };
 
+export type SentPartitions = {
+  readonly partitions: readonly PartitionId[];
+};
+export type SentPartitionsInput = {
+  readonly partitions?: readonly PartitionId[] | undefined;
+};
+
 export type InitTransactionsRequest = {
   readonly transactionalId: string;
   readonly timeoutMs: number;
   readonly current: ProducerIdentity | undefined;
   readonly producerKey: string;
+  readonly sent: SentPartitions | undefined;
 };
 export type InitTransactionsRequestInput = {
   readonly transactionalId?: string | undefined;
   readonly timeoutMs?: number | undefined;
   readonly current?: ProducerIdentityInput | undefined;
   readonly producerKey?: string | undefined;
+  readonly sent?: SentPartitionsInput | undefined;
 };
 
 export type CommitOffsetsInTransactionResponse = {
@@ -2349,13 +2358,6 @@ export type EndTransactionResponse = {
 };
 export type EndTransactionResponseInput = {
   readonly producer?: ProducerIdentityInput | undefined;
-};
-
-export type SentPartitions = {
-  readonly partitions: readonly PartitionId[];
-};
-export type SentPartitionsInput = {
-  readonly partitions?: readonly PartitionId[] | undefined;
 };
 
 export type EndTransactionRequest = {

@@ -12,6 +12,7 @@ import {
   usable,
 } from "./context.ts";
 import { abortByCoordinator } from "./end.ts";
+import { withInherited, withoutUnused } from "./reservation.ts";
 
 /**
  * Gives a producer its id and epoch, and fences earlier holders of its transactional id. It can start a
@@ -19,7 +20,7 @@ import { abortByCoordinator } from "./end.ts";
  */
 export function init(
   entry: TransactionEntry | undefined,
-  { transactionalId, timeoutMs, current, producerKey }: InitTransactionsRequest,
+  { transactionalId, timeoutMs, current, producerKey, sent }: InitTransactionsRequest,
   context: DecisionContext,
 ): Transition<ProducerIdentity> {
   const changes = { timeoutMs, updateTimeMs: context.nowMs };
@@ -44,7 +45,9 @@ export function init(
   // The inherited partitions need markers of their own, which must wait for the previous ones.
   if (entry.reservation?.kind === "inherited") requireNotCompleting(entry);
 
-  const { phase, transactionNumber } = abortByCoordinator(entry, context.nowMs);
+  const knowsSent = current !== undefined && isSameProducer(entry.producer, current);
+  const used = withoutUnused(withInherited(entry, context.nowMs), knowsSent ? sent : undefined);
+  const { phase, transactionNumber } = abortByCoordinator(used, context.nowMs);
   // An abort's markers fence the current epoch, so the client cannot be given that one.
   const keepsEpoch = missedBump && entry.reservation?.kind !== "inherited";
   const producer = usable(keepsEpoch ? entry.producer : bumped(entry.producer), context);
