@@ -243,9 +243,12 @@ class PipelineRunner {
     if (timedOut !== undefined && ++this.#handlerTimeouts === handlerTimeoutsMax) {
       throw new HandlerError(timedOut, `the handler has outlasted ${handlerTimeoutsMax} transactions in a row`, error);
     }
-    // The wait lapses, since no commit clears it if the partition moves to another member.
-    if (timedOut !== undefined)
-      member.waits.set("timeout", { error, ...placeOf(timedOut) }, 2 * this.#limits.timeoutMs);
+    // No commit clears the wait if the partition moves to another member. So it lapses, and one timeout is no wait.
+    if (timedOut !== undefined && this.#handlerTimeouts > 1) {
+      const { timeoutMs } = this.#limits;
+      const sinceMs = this.#context.ports.clock.wallMs() - this.#handlerTimeouts * timeoutMs;
+      member.waits.set("timeout", { error, ...placeOf(timedOut), sinceMs }, 2 * timeoutMs);
+    }
     this.#failures += 1;
     void member.notify(() => this.#options.onAbort?.(error));
     if (isFencing(error)) inputs.fence(error);
