@@ -1,7 +1,7 @@
 // Finds the range with which a finished replay goes on, so that repeating an open-ended command sends what is new.
 
 import { isPartitionOffsets } from "@varve/model";
-import { offsetCount, offsetsAfter, partitionsOfKey, resolveRange, type TopicRange } from "./range.ts";
+import { offsetCount, offsetsAfter, resolveRange, type TopicRange } from "./range.ts";
 import type { Replay } from "./replay.ts";
 import { checkSource } from "./source-loss.ts";
 
@@ -28,8 +28,7 @@ export async function followingRange(
     return follows && spec.plan!.status === "new" && offsetCount(planned.partitions) > 0 ? planned : undefined;
   }
   const isWholeTopic = spec.partitions === undefined && !isPartitionOffsets(spec.from);
-  const present = isWholeTopic ? ((await partitionsOfKey(replay, spec))?.partitions ?? source.partitions.keys()) : [];
-  const partitions = [...new Set([...ends.keys(), ...present])].sort((one, other) => one - other);
+  const partitions = [...(isWholeTopic && !finished.hasKeyIndex ? source.partitions : ends).keys()];
   const replayed = partitions.map((partition) => ({ partition, until: ends.get(partition) ?? 0 }));
   if ((await offsetsAfter(replay, topic, replayed, spec.isolation ?? "read-committed")).length === 0) return undefined;
   await checkSource(replay, finished, finished.partitions);

@@ -118,9 +118,8 @@ export async function resolveRange(
   }
   const from = absolute("from", selection.from ?? "earliest", nowMs);
   const until = absolute("until", selection.until ?? "latest", nowMs);
-  const ofKey = await partitionsOfKey(context, selection);
-  const partitions = selectPartitions(selection, description) ??
-    ofKey?.partitions ?? [...description.partitions.keys()];
+  const ofKey = await indexedPartitions(context, selection);
+  const partitions = selectPartitions(selection, description) ?? ofKey ?? [...description.partitions.keys()];
   const bounds: Bounds =
     selection.handledBy === undefined
       ? [from, until]
@@ -159,7 +158,7 @@ export async function resolveRange(
     partitions: ranges,
     // A copy must not bring back a record that retention has deleted.
     ...(bounds[0] === "earliest" && { originals: ranges.map((one) => ({ ...one, from: 0 })) }),
-    ...(ofKey?.isIndexed && { hasKeyIndex: true }),
+    ...(ofKey && { hasKeyIndex: true }),
     ...(timeRange && { timeRange, logEnds: ends }),
     isolation,
     withheld: hasOpenTransaction
@@ -210,12 +209,17 @@ export async function withoutExpired<Range extends LogRange>(
   return { originals: range.partitions, ...range, partitions };
 }
 
-/** Finds the partitions that hold the records of a selection's key, if it names one. */
-export async function partitionsOfKey(
+/**
+ * Returns the one partition of a selection's key, if the topic has a key index. In another topic a producer may have
+ * put the key anywhere, and a replay must not miss it.
+ */
+async function indexedPartitions(
   { varve, signal }: Context,
   { topic, key }: Selection,
-): Promise<{ readonly partitions: readonly number[]; readonly isIndexed: boolean } | undefined> {
-  return key === undefined ? undefined : varve.raw.partitionsOfKey(topic, encodeUtf8(key), { signal });
+): Promise<readonly number[] | undefined> {
+  if (key === undefined) return undefined;
+  const { partitions, isIndexed } = await varve.raw.partitionsOfKey(topic, encodeUtf8(key), { signal });
+  return isIndexed ? partitions : undefined;
 }
 
 /** Returns the partitions that a selection names, if it names any. */

@@ -35,7 +35,7 @@ export interface Selection {
   readonly handledBy?: string | undefined;
   /** The partitions to read. Default: all. */
   readonly partitions?: readonly number[] | undefined;
-  /** Selects only the records with this key. Only its partitions are read, through the key index if there is one. */
+  /** Selects only the records with this key. With a key index, no others are read. */
   readonly key?: string | undefined;
   /** A CEL expression. Only records for which it is true are selected. */
   readonly where?: string | undefined;

@@ -20,7 +20,7 @@ test.each([true, false])("a copy has only the key's records, and verifies, with 
     await stage.create("orders", orders(30), { config: { "key.index": isIndexed } });
     const spec = { ...defaultSpec, key: "c2", where: "value.total > 2" };
     const { plan, filtered } = await stage.replay(spec);
-    expect(plan.partitions).toHaveLength(1);
+    expect(plan.partitions).toHaveLength(isIndexed ? 1 : 3);
     // With the index, no record of another key is read.
     expect(filtered === 1).toBe(isIndexed);
     expect(totalsOf(await recordsOf(varve, "copy"))).toEqual([9, 16, 23]);
@@ -35,14 +35,14 @@ test.each([undefined, 1_000])("a key is followed through a growth and a later ru
     await stage.create("orders", orders(14), { partitions: 2 });
     await varve.admin.createPartitions("orders", 5);
     await (await cluster.connect()).send("orders", orders(28).slice(14));
-    expect(await replayKey(stage, "c2", { rate })).toMatchObject({ totals: [2, 9, 16, 23], partitions: 2 });
+    expect(await replayKey(stage, "c2", { rate })).toMatchObject({ totals: [2, 9, 16, 23], partitions: 5 });
     await varve.admin.createPartitions("orders", 11);
     await (await cluster.connect()).send("orders", orders(35).slice(28));
     expect((await replayKey(stage, "c2", { rate })).totals).toEqual([30]);
   }),
 );
 
-test("every partition is read if the producers place keys in their own way", () =>
+test("a key is found in the partitions that its producer has chosen", () =>
   onStage(async (stage) => {
     await stage.create(
       "orders",
@@ -53,4 +53,17 @@ test("every partition is read if the producers place keys in their own way", () 
       totals: [0, 7, 14],
       partitions: 3,
     });
+  }));
+
+test("a copy into a topic with a key index moves each key to its own partition", () =>
+  onStage(async (stage) => {
+    const { varve, ports } = stage;
+    await stage.create(
+      "orders",
+      orders(21).map((record, at) => ({ ...record, partition: (at % 7) % 3 })),
+    );
+    await varve.admin.createTopic({ name: "copy", partitions: 3, config: { "key.index": true } });
+    await stage.replay();
+    expect(totalsOf((await varve.key("copy", "c1").read()).records)).toEqual([1, 8, 15]);
+    expect((await verifyReplay(varve, defaultSpec, { ports })).equal).toBe(true);
   }));

@@ -51,6 +51,8 @@ export function topicTarget(
         notes.push(
           `${source.topic} has grown, so records are partitioned by key, which keeps each key's order in ${topic}.`,
         );
+      else if (saved === undefined && existing !== undefined && (await gainsKeyIndex(context, source, topic)))
+        notes.push(`${topic} has a key index, so records are partitioned by key, and merged by timestamp.`);
       const risks: string[] = [];
       if (config["unclean.leader.election.enable"] === "true") {
         risks.push(`${topic} allows unclean leader election, which can lose or repeat acknowledged records.`);
@@ -156,8 +158,15 @@ async function initialState(
   const { topicId } = await varve.admin.describeTopic(topic, { signal });
   const partitions = ends.map(({ offset }) => ({ start: offset!, end: offset!, sequence: 0 }));
   const history = historyOf(clusterId, ends);
-  const joinsKeys = (await precedesGrowth(context, source)) || undefined;
+  const joinsKeys =
+    (await precedesGrowth(context, source)) || (await gainsKeyIndex(context, source, topic)) || undefined;
   return { topicId, history, joinsKeys, ...(await varve.raw.initProducerId(signal)), partitions, pending: [] };
+}
+
+/** Whether only the target demands that each key is in the partition of its hash. */
+async function gainsKeyIndex(context: Context, source: TopicRange, topic: string): Promise<boolean> {
+  const isIndexed = async (name: string) => (await readConfigIfAllowed(context, name))["key.index"] === "true";
+  return (await isIndexed(topic)) && !(await isIndexed(source.topic));
 }
 
 async function describeExisting(
