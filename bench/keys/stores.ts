@@ -4,6 +4,7 @@ import { STREAM_DOES_NOT_EXIST } from "@event-driven-io/emmett";
 import { getPostgreSQLEventStore } from "@event-driven-io/emmett-postgresql";
 import { connect, headers } from "@nats-io/transport-node";
 import type { Varve } from "@varve/client";
+import pg from "pg";
 import { freePort } from "../../test/peers/free-port.ts";
 import { startPeer } from "../../test/peers/peer-servers.ts";
 import { PostgresServer } from "../../test/support/processes/postgres.ts";
@@ -41,7 +42,9 @@ export async function varveKeys(varve: Varve, topic: string): Promise<OpenKey> {
 
 export async function emmettKeys(resources: AsyncDisposableStack): Promise<OpenKey> {
   const { url } = resources.use(await PostgresServer.start({ hasFsync: true }));
-  const store = resources.adopt(getPostgreSQLEventStore(url), (one) => one.close());
+  // A connection for each writer, so that all can share a group commit.
+  const pool = resources.adopt(new pg.Pool({ connectionString: url, max: 64 }), (one) => one.end());
+  const store = getPostgreSQLEventStore(url, { connectionOptions: { pool } });
   await store.schema.migrate();
   return (key) => {
     let version = 0n;

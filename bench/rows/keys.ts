@@ -123,7 +123,8 @@ const historyKeys = 2_000;
 const lookupRow = rowOfPairs(
   {
     name: "keys-read",
-    about: "one broker with ten million bulk-loaded keys: reads of a key whose ten records are spread over the log",
+    about:
+      "one broker with ten million bulk-loaded keys: warm reads of a key whose ten records are spread over the log",
     pairs: 1,
     longSeconds: 3,
     measures: {
