@@ -37,7 +37,14 @@ test.each([true, false])("--key prints one key's records, with key.index=%s", as
       ["a", "ab", "ü", "b"].map((key) => ({ key, value: key + value })),
     );
   expect(await varve("consume", topic, "--key", "ü")).toMatchObject({ code: 0, out: "ü1\nü2\n" });
-  expect((await varve("consume", topic, "--key", "c")).err).toMatch(/keyed-\w+-\d has no record with this key/);
+  expect((await varve("consume", topic, "--key", "c")).err).toMatch(/searched keyed-\w+-\d for this key/);
+  if (!isIndexed) {
+    await client.send(
+      topic,
+      [0, 1, 2, 3].map((partition) => ({ key: "c", value: "placed", partition })),
+    );
+    expect((await varve("consume", topic, "--key", "c")).out).toBe("placed\n".repeat(4));
+  }
   expect((await varve("consume", topic, "--key", "a", "--group", "g")).code).toBe(2);
 });
 

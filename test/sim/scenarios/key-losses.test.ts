@@ -1,9 +1,10 @@
 // Keys when records are corrupt, or when an unclean election, a restore or a promotion loses the log's tail.
 
 import { createBackup, Repository, Restore } from "@varve/backup";
-import { ConflictError, type Varve } from "@varve/client";
+import { ConflictError, partitionOfKey, type Varve } from "@varve/client";
 import { partitionKey } from "@varve/model";
 import { noFaults } from "@varve/sim";
+import { startCluster } from "@varve/testing";
 import { expect, test } from "vitest";
 import { Product } from "../product/product.ts";
 import { linksBetween } from "../product/site.ts";
@@ -133,3 +134,40 @@ test.each([
     expect(await run(valuesOf(varve, "a"))).toEqual(values);
   }),
 );
+
+test("an append does not wait for another partition's hung follower, although they share a call", async () => {
+  await using cluster = await startCluster({ brokers: 3, clock: "virtual", seed: 1 });
+  const varve = await cluster.connect({ onWarning() {} });
+  const config = { "key.index": true, "min.insync.replicas": 1 };
+  await cluster.run(varve.admin.createTopic({ name: "t", partitions: 2, replicationFactor: 2, config }));
+  for (const replicasOf of [() => [1], (partition: number) => [1, 2 + partition]]) {
+    const moves = [0, 1].map((partition) => ({ topic: "t", partition, replicas: replicasOf(partition) }));
+    await cluster.run(varve.admin.reassignPartitions(moves));
+    await cluster.pass(10_000);
+  }
+  const logs = [0, 1].map((partition) =>
+    varve.key("t", [..."abcdefgh"].find((key) => partitionOfKey(key, 2) === partition)!),
+  );
+  const versions = await cluster.run(Promise.all(logs.map((log) => log.read())));
+  cluster.partition([1, 3], [2]);
+  const startMs = cluster.now();
+  const [slow, healthy] = logs.map((log, at) => log.append({ value: "1" }, { ifUnchanged: versions[at]!.version }));
+  await cluster.run(healthy!);
+  expect(cluster.now() - startMs).toBeLessThan(200);
+  await cluster.run(slow!);
+  expect((await cluster.run(logs[0]!.read())).records).toHaveLength(1);
+});
+
+test("a follower's poll does not hold up the shutdown of a single node", async () => {
+  await using cluster = await startCluster({ brokers: 1, clock: "virtual", seed: 1 });
+  const varve = await cluster.connect({ onWarning() {} });
+  await cluster.run(varve.admin.createTopic({ name: "t", config: { "key.index": true } }));
+  const next = varve.key("t", "a").follow().next();
+  await cluster.pass(1_000);
+  const startMs = cluster.now();
+  await cluster.stop(1);
+  expect(cluster.now() - startMs).toBeLessThan(2_000);
+  await cluster.restart(1);
+  await cluster.run(varve.key("t", "a").append({ value: "1" }));
+  expect((await cluster.run(next)).value!.text()).toBe("1");
+});

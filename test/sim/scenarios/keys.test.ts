@@ -3,35 +3,9 @@
 import { ConflictError, DeliveryError, topic } from "@varve/client";
 import { encodeUtf8 } from "@varve/model";
 import { keyHashOf, partitionForKey } from "@varve/record";
-import { startCluster } from "@varve/testing";
 import { expect, test } from "vitest";
 import { z } from "zod";
-
-async function keyWorld({ brokers = 1, partitions = 1, config = {}, tiered = false } = {}) {
-  const cluster = await startCluster({
-    brokers,
-    clock: "virtual",
-    seed: 1,
-    tiered,
-    config: { "log.cleaner.backoff.ms": 1_000 },
-  });
-  const connect = () => cluster.connect({ onWarning: () => {} });
-  const varve = await connect();
-  const run = <T>(promise: Promise<T>) => cluster.run(promise);
-  const create = (name: string) =>
-    run(varve.admin.createTopic({ name, partitions, config: { "key.index": true, ...config } }));
-  await create("t");
-  return {
-    cluster,
-    varve,
-    connect,
-    run,
-    create,
-    values: async (key: string) => (await run(varve.key("t", key).read())).records.map((record) => record.text()),
-    leader: async () => (await run(varve.admin.describeTopic("t"))).partitions[0]!.leader!,
-    [Symbol.asyncDispose]: () => cluster[Symbol.asyncDispose](),
-  };
-}
+import { keyWorld } from "./key-world.ts";
 
 /** Two keys with one hash. */
 function collidingKeys(): [string, string] {
@@ -295,13 +269,13 @@ test("a version that is missing, malformed or foreign is an error, and stores no
   const append = (topic: string, key: string, ifUnchanged: unknown) =>
     run(varve.key(topic, key).append({ value: "1" }, { ifUnchanged } as never));
   for (const bad of [undefined, null, 0, "", version.slice(0, -1), `"${version}"`])
-    await expect(append("t", "a", bad)).rejects.toThrow(/ifUnchanged is .*, which is no version/);
+    await expect(append("t", "a", bad)).rejects.toThrow(/ifUnchanged is .*; pass a version/);
   await expect(append("t", "b", version)).rejects.toThrow(/a version of another key or topic/);
   await expect(append("u", "a", version)).rejects.toThrow(/a version of another key or topic/);
   await expect(run(varve.key("t", "a").append({ value: "1" }, { ifUnchange: version } as never))).rejects.toThrow(
     /no option ifUnchange;/,
   );
-  await expect(run(varve.key("t", "a").append({ key: "b", value: "1" } as never))).rejects.toThrow(/has no key/);
+  await expect(run(varve.key("t", "a").append({ key: "b", value: "1" } as never))).rejects.toThrow(/not with key/);
 
   const other = await world.connect();
   await run(other.admin.deleteTopic("t"));

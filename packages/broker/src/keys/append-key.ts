@@ -34,6 +34,7 @@ export async function appendKey(call: KeyCall, key: Uint8Array, entry: KeyAppend
   const hash = keyHashOf(key);
   // A compaction may have removed a record after the position, and then its tombstone.
   const isComplete = () => call.has(after) && after.offset >= log.cleaning.targetOffset;
+  let waitedFor: ClusterError | undefined;
   for (let checked: number = after.offset; ;) {
     if (!isComplete()) {
       await call.confirmLeader();
@@ -54,7 +55,7 @@ export async function appendKey(call: KeyCall, key: Uint8Array, entry: KeyAppend
     }
     const { first, obstacle, reached } = await call.budget.searches.run(() => {
       // Without a limit, a busy key or a long history would keep the call going. The client retries this entry alone.
-      if (call.budget.isLate && call.budget.readBytes > 0) throw errorOf(overtaken);
+      if (call.budget.isLate && call.budget.readBytes > 0) throw waitedFor ?? errorOf(overtaken);
       return findFirst(call, key, checked, entry);
     });
     if (first !== undefined) {
@@ -64,6 +65,7 @@ export async function appendKey(call: KeyCall, key: Uint8Array, entry: KeyAppend
       return { next: first.isOwn ? call.positionAt(first.end) : undefined, isUncertain };
     }
     if (obstacle !== undefined && !(await call.wait(obstacle.onChange))) throw obstacle.error;
+    waitedFor = obstacle?.error;
     checked = reached;
   }
 }

@@ -196,7 +196,7 @@ export class KeySearch {
       wakeIfEnded();
       return onCommit(wakeIfEnded);
     };
-    const message = `${name}: the key has a record of an open transaction, at offset ${offset}`;
+    const message = `${name}: the key has a record of an open transaction, at offset ${offset}; \`varve txn ls --open\` names it`;
     this.obstacle = { error: new ClusterError("OFFSET_NOT_AVAILABLE", message), onChange };
   }
 

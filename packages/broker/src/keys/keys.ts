@@ -3,6 +3,7 @@
 import type { KeyApi, KeyAppend, KeyRead, KeyRequest, Outcome } from "@varve/api";
 import { ClusterError, errorOf, type Failure, getOrInsert, type PartitionId, throwIfFailed } from "@varve/model";
 import { partitionForKey } from "@varve/record";
+import type { Clock, Timer } from "@varve/runtime";
 import { resourceHolder } from "@varve/runtime";
 import type { BrokerContext } from "../context.ts";
 import type { LocalFinding } from "../health-sources.ts";
@@ -93,9 +94,34 @@ export function createKeys(context: BrokerContext): KeyApi {
         const key = keyOfBatch(context, entry.batch);
         return appendKey(callFor(key), key, entry);
       };
-      return Promise.all(request.entries.map((entry) => settled(append(entry), signal)));
+      return withoutStragglers(
+        clock,
+        request.entries.map((entry) => settled(append(entry), signal)),
+      );
     },
   };
+}
+
+/**
+ * Collects the outcomes of a call's appends, but fails those that take much longer than the first to succeed. A
+ * partition with a hung follower would otherwise delay the others. The retry of such an append finds its own batch.
+ */
+async function withoutStragglers<Value>(
+  clock: Clock,
+  pending: readonly Promise<Outcome<Value>>[],
+): Promise<Outcome<Value>[]> {
+  const cutoff = Promise.withResolvers<Outcome<Value>>();
+  let timer: Timer | undefined;
+  const noted = (outcome: Outcome<Value>) => {
+    if (outcome.kind === "ok")
+      timer ??= clock.setTimer(stragglerMs, () => cutoff.resolve({ kind: "failed", failure: straggling }));
+    return outcome;
+  };
+  try {
+    return await Promise.all(pending.map((one) => Promise.race([one.then(noted), cutoff.promise])));
+  } finally {
+    timer?.cancel();
+  }
 }
 
 function settled<Value>(work: Promise<Value>, signal: AbortSignal): Promise<Outcome<Value>> {
@@ -106,4 +132,6 @@ function settled<Value>(work: Promise<Value>, signal: AbortSignal): Promise<Outc
   );
 }
 
+const stragglerMs = 100;
+const straggling: Failure = { code: "REQUEST_TIMED_OUT", message: "the append is not committed yet" };
 const abandoned: Failure = { code: "REQUEST_TIMED_OUT", message: "the client no longer waits" };

@@ -40,7 +40,16 @@ export async function readKey(call: KeyCall, read: KeyRead): Promise<KeyPage> {
     if (page.more || !read.follows) return page;
     after = page.next;
     if (index.surelyLacks(hash, end)) {
-      if (!(await call.wait((wake) => index.watch(hash, wake)))) return page;
+      let lacksUntil: number | undefined;
+      const onKey: Subscribe = (wake) =>
+        index.watch(hash, () => {
+          lacksUntil ??= index.indexedEnd;
+          wake();
+        });
+      if (!(await call.wait(onKey))) return page;
+      // The follower has missed nothing if other keys' records were deleted meanwhile.
+      const passed = Math.min(lacksUntil ?? index.indexedEnd, leadership.highWatermark);
+      if (passed > after.offset) after = call.positionAt(passed);
     } else if (leadership.highWatermark <= end) {
       const onEither: Subscribe = (wake) => {
         const stops = [call.onCommit(wake), index.watch(hash, wake)];
@@ -98,7 +107,7 @@ async function failAsLost(call: KeyCall, offset: number): Promise<never> {
   await call.confirmLeader();
   const isDeleted = offset < call.partition.log.logStart;
   const problem = isDeleted
-    ? "records after it have been deleted"
+    ? "records after it have been deleted, perhaps only those of other keys"
     : "a failover or a restore has lost records before it";
   const message = `${call.name}: the version is at offset ${offset}, and ${problem}; read the key from its start`;
   throw new ClusterError("OFFSET_OUT_OF_RANGE", message);

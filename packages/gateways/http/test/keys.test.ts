@@ -167,7 +167,7 @@ test("a cursor that deleted records have overtaken gets no ETag", async () => {
 });
 
 test("a condition that cannot be applied stores nothing", async () => {
-  const [{ get, post }, other, plain] = [await create(true), await create(true), await create(false)];
+  const [{ path, get, post }, other, plain] = [await create(true), await create(true), await create(false)];
   const etag = (await get("key=a")).headers.etag!;
   const cases: readonly (readonly [body: unknown, etag: string, detail: string])[] = [
     [record, "*", "not * or a list"],
@@ -187,6 +187,7 @@ test("a condition that cannot be applied stores nothing", async () => {
   ];
   for (const [body, given, detail] of cases)
     expect((await post(body, given)).json).toMatchObject({ status: 400, detail: expect.stringContaining(detail) });
+  expect((await call(`POST ${path}`, record, { "if-none-match": "*" })).status).toBe(400);
   expect((await post({ ...record, value: "x".repeat(1_100_000) }, etag)).status).toBe(413);
   expect((await plain.post(record, etag)).json).toMatchObject({
     status: 400,

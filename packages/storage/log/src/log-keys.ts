@@ -20,6 +20,8 @@ export interface KeyOffsets {
 }
 
 export interface LogKeys {
+  /** The offset up to which new records are indexed. A watcher is woken before this passes a record of its hash. */
+  readonly indexedEnd: number;
   /** Whether memory alone shows that no record from `from` to the log end has this hash. */
   surelyLacks(hash: number, from: number): boolean;
   /**
@@ -29,8 +31,8 @@ export interface LogKeys {
    */
   find(hash: number, from: number, until: number, isBackward?: boolean): Promise<KeyOffsets | UnindexedRange>;
   /**
-   * Calls `wake` whenever a record with this hash is indexed, until the returned function is called. It must not
-   * touch the log.
+   * Calls `wake` whenever a record with this hash is indexed or may be missed, until the returned function is called.
+   * It must not touch the log.
    * @param hash undefined for any progress of the indexing in the background.
    */
   watch(hash: number | undefined, wake: () => void): () => void;

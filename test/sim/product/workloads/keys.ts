@@ -40,6 +40,7 @@ class KeysRun implements WorkloadRun {
   readonly #registers = new Map<string, KeyRegister>();
   readonly #known = new Map<string, Known>();
   readonly #problems = new Set<string>();
+  readonly #calls = new Map<string, { tried: number; succeeded: number }>();
   readonly #deadlinesOf: (client: Client) => Deadlines;
   /** A second connection of each process. None of its calls waits, so it may go on trusting a deposed leader. */
   readonly #readers = new WeakMap<Client, Varve>();
@@ -104,7 +105,18 @@ class KeysRun implements WorkloadRun {
       const missed = due.find(({ value }) => !this.#followed.has(value));
       if (missed !== undefined) differences.push(`the follower lacks ${missed.value}`);
     }
+    for (const [kind, { tried, succeeded }] of this.#calls)
+      if (tried >= 30 && succeeded === 0) differences.push(`${kind} has failed all ${tried} times`);
     return [...this.#problems, ...differences];
+  }
+
+  /** `write` tolerates a call's failure, so `check` looks for a kind of call that never works. */
+  async #counted<Value>(kind: string, call: Promise<Value>): Promise<Value> {
+    const counts = getOrInsert(this.#calls, kind, () => ({ tried: 0, succeeded: 0 }));
+    counts.tried += 1;
+    const value = await call;
+    counts.succeeded += 1;
+    return value;
   }
 
   remove(client: Client): Promise<void> {
@@ -159,7 +171,11 @@ class KeysRun implements WorkloadRun {
     const timeMs = nowMs();
     try {
       const options = condition && { ifUnchanged: condition.version };
-      const { partition, offset, version } = await client.varve.key(name, register.key).append(records, options);
+      const appending = client.varve.key(name, register.key).append(records, options);
+      const { partition, offset, version } = await this.#counted(
+        condition ? "conditional append" : "append",
+        appending,
+      );
       for (const [at, { value }] of writes.entries())
         this.#acked(client, register, { value, offset: offset + at }, partition);
       this.#known.set(register.key, { version, last: writes.at(-1)!, timeMs });
@@ -207,7 +223,7 @@ class KeysRun implements WorkloadRun {
 
   async #latest(client: Client, register: KeyRegister): Promise<Known> {
     const [began, timeMs] = [register.now(), this.#context.nowMs()];
-    const { record, version } = await this.#keyLog(client, register).latest();
+    const { record, version } = await this.#counted("latest", this.#keyLog(client, register).latest());
     const stored = record && storedOf(record);
     register.checkCurrent("latest", stored, began);
     const known = { version, last: (stored && register.saw(stored)) ?? null, timeMs };

@@ -34,7 +34,8 @@ export const consumeFlags = {
     kind: "text",
     short: "k",
     value: "key",
-    about: "Only the records with this key; reads only its partitions, through the key index if there is one",
+    about:
+      "Only the records with this key. Without a key index, searches the partitions of its hash, or with --follow all",
   },
   where: {
     kind: "text",

@@ -48,9 +48,9 @@ export async function run(invocation: Invocation<ConsumeFlags>): Promise<number>
     if (!flags.follow && totals.records !== flags.count && flags.isolation !== "read-uncommitted")
       await sayHeld(invocation, varve, range.partitions ?? partitions.map((item) => item.partition), range);
     if (quiet) return 0;
-    if (totals.scanned === 0 && flags.key !== undefined) {
+    if (flags.key !== undefined) {
       const searched = range.partitions === undefined ? topic : `${topic}-${range.partitions.join(",")}`;
-      say(`varve: ${searched} has no record with this key in the range`);
+      say(`varve: searched ${searched} for this key`);
     } else if (totals.scanned === 0 && flags.until !== undefined && group === undefined) {
       say(
         `varve: no records lie between ${flags.from} and ${flags.until}: ${await describeLog(varve, topic, range.partitions, signal)}`,

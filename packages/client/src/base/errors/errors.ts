@@ -84,7 +84,9 @@ export class ConflictError extends Error {
   readonly key: Uint8Array;
 
   constructor(topic: string, key: Uint8Array) {
-    super(`${topic}: the key has changed since the version in ifUnchanged; read it again, and repeat the decision`);
+    super(
+      `${topic}: the key has changed since the version in ifUnchanged, or the log can no longer tell; read it again, and repeat the decision`,
+    );
     this.topic = topic;
     this.key = key;
   }

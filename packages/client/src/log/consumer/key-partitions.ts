@@ -14,6 +14,10 @@ const sampling = {
   partitionMaxBytes: 16_384,
 } as const;
 
+/** When each topic's keys were last sampled, and the result. A key is the partitions of the cached metadata. */
+const samples = new WeakMap<object, { readonly atMs: number; readonly isInPlace: boolean }>();
+const sampleMsMax = 60_000;
+
 export interface KeyPartitions {
   /** In ascending order. */
   readonly partitions: readonly number[];
@@ -46,12 +50,15 @@ async function placesKeysByHash(
   { name: topic, topicId, growths = [], partitions }: TopicMetadata,
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
+  const atMs = context.ports.clock.monotonicMs();
+  const known = samples.get(partitions);
+  if (known !== undefined && atMs - known.atMs < sampleMsMax) return known.isInPlace;
   const grown = { growths, partitionCount: partitions.length };
   const ids = partitions.map((_, partition) => ({ topic, topicId, partition }));
   const ranges = await rangesOf(context, ids, signal, { allowPendingEnd: true });
   const filled = ranges.filter(({ start, end }) => start < end);
   if (filled.length === 0) return true;
-  const isInPlace = async (isAtEnd: boolean) => {
+  const check = async (isAtEnd: boolean) => {
     const assignments = filled.map(({ partition, start, end }) => {
       const offset = isAtEnd ? Math.max(start, end - sampleOffsets) : start;
       return { topic, partition, from: { offset }, until: { offset: Math.min(end, offset + sampleOffsets) } };
@@ -65,5 +72,7 @@ async function placesKeysByHash(
       if (key !== null && partitionForKey(key, partitionCountAt(grown, partition, offset)) !== partition) return false;
     return true;
   };
-  return !(await Promise.all([isInPlace(false), isInPlace(true)])).includes(false);
+  const isInPlace = !(await Promise.all([check(false), check(true)])).includes(false);
+  samples.set(partitions, { atMs, isInPlace });
+  return isInPlace;
 }

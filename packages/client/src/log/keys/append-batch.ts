@@ -38,7 +38,7 @@ export function appendBatchOf(
       if (unknown !== undefined)
         throw new ClusterError(
           "INVALID_RECORD",
-          `an appended record has no ${unknown}; it has ${fieldNames.join(", ")}`,
+          `append takes records with ${fieldNames.join(", ")}, and not with ${unknown}`,
         );
       const headers = [...headerFields(record.headers ?? []), ...traceHeaders];
       bytesMax += recordBytesBound(key, record.value, headers);

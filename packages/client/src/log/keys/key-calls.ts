@@ -1,5 +1,5 @@
 // Sends the reads and appends of single keys to their leaders. Those of one turn share a call per topic and leader. One that
-// has to wait, or fails for now, is repeated on its own, so that it holds up no other key.
+// has to wait, or fails for now, is repeated on its own, so that it holds up other keys only briefly.
 
 import type { KeyApi, KeyAppend, KeyAppendResult, KeyPage, KeyRead, KeyRequest, Outcome } from "@varve/api";
 import { ClusterError, errorTable, type Failure, getOrInsert, type TopicId } from "@varve/model";
@@ -131,11 +131,14 @@ export class KeyCalls {
         maxWaitMs: sharedWaitMs,
         isShared: true,
       });
-      for (const [at, { result }] of items.entries()) {
-        const outcome = outcomes[at]!;
-        if (outcome.kind === "ok") result.resolve(outcome.value);
-        else result.reject(new ClusterError(outcome.failure.code, outcome.failure.message, outcome.failure));
-      }
+      for (const [at, outcome] of outcomes.entries())
+        if (outcome.kind === "ok") items[at]!.result.resolve(outcome.value);
+      // Otherwise each of these entries would try the former leader again.
+      if (outcomes.some((one) => one.kind === "failed" && one.failure.code === "NOT_LEADER_OR_FOLLOWER"))
+        await this.context.metadata.refresh(place.topic);
+      for (const [at, one] of outcomes.entries())
+        if (one.kind === "failed")
+          items[at]!.result.reject(new ClusterError(one.failure.code, one.failure.message, one.failure));
     } catch (error) {
       for (const { result } of items) result.reject(error);
     }

@@ -3,7 +3,7 @@
 import type { KeyPage, KeyPosition, KeyRead } from "@varve/api";
 import { ClusterError, encodeUtf8, hasCode, latin1Of, type Offset } from "@varve/model";
 import { decodeContent, type HeaderField, partitionForKey } from "@varve/record";
-import { sleep } from "@varve/runtime";
+import { anySignal, sleep } from "@varve/runtime";
 import { describeValue } from "../../base/errors/describe-value.ts";
 import { ConflictError, DeliveryError } from "../../base/errors/errors.ts";
 import type { CallOptions } from "../../base/options/call-options.ts";
@@ -13,7 +13,7 @@ import { copyOf, headerFields, type ProducerRecord } from "../../base/records/pr
 import { isTransient } from "../../connection/brokers/brokers.ts";
 import { encodeRecords } from "../typed/encode-records.ts";
 import { InvalidRecordError } from "../typed/errors.ts";
-import type { ProducerRecordOf, RecordOf } from "../typed/inference.ts";
+import type { InvalidRecordOptions, ProducerRecordOf, RecordOf } from "../typed/inference.ts";
 import { type TopicRef, topicName } from "../typed/topic.ts";
 import { TopicReader } from "../typed/topic-reader.ts";
 import { appendBatchOf } from "./append-batch.ts";
@@ -27,7 +27,7 @@ const wholeHistory = { after: undefined, limit: pageRecordsMax, isLatest: false,
 /** A record to append to a key of topic `T`. */
 export type AppendedRecord<T = string> = Pick<ProducerRecordOf<T>, "value" | "headers" | "timestamp">;
 
-export interface ReadKeyOptions extends CallOptions {
+export interface ReadKeyOptions extends CallOptions, InvalidRecordOptions {
   /** A version of this key. Only the records after it are read. By default, all are. */
   readonly after?: string | undefined;
   /** The most records to read. By default, there is no limit. */
@@ -86,10 +86,10 @@ export class KeyLog<T = string> {
   /**
    * Reads the key's records, including all that were acknowledged before the call.
    * @throws {ClusterError} OFFSET_OUT_OF_RANGE if records after `after` were deleted, or a failover has lost that version.
-   * @throws {InvalidRecordError} for a record that its typed topic rejects.
+   * @throws {InvalidRecordError} for a record that its typed topic rejects, unless `onInvalid` is given.
    */
   async read(options: ReadKeyOptions = {}): Promise<KeyHistory<RecordOf<T>>> {
-    checkNames("read", options, ["after", "limit", "signal"]);
+    checkNames("read", options, ["after", "limit", "onInvalid", "signal"]);
     const { limit = Number.POSITIVE_INFINITY, signal } = options;
     if (!(limit >= 1 && Math.floor(limit) === limit))
       throw new ClusterError("INVALID_CONFIG", `limit is ${describeValue(limit)}; it must be a whole number above 0`);
@@ -98,7 +98,7 @@ export class KeyLog<T = string> {
       for (let after = start; ;) {
         const left = Math.min(pageRecordsMax, limit - records.length);
         const page = await this.#page(place, { after, limit: left }, signal);
-        for (const record of await this.#decode(place, page)) records.push(record);
+        for (const record of await this.#decode(place, page, options)) records.push(record);
         if (!page.more || records.length === limit)
           return { records, version: place.versions.format(page.next), more: page.more };
         after = page.next;
@@ -141,11 +141,28 @@ export class KeyLog<T = string> {
    * `version` after which a later call goes on. It outlasts outages.
    * @throws as `read`.
    */
-  async *follow(
+  follow(
     options: Omit<ReadKeyOptions, "limit"> = {},
   ): AsyncGenerator<RecordOf<T> & { readonly version: string }, void> {
-    checkNames("follow", options, ["after", "signal"]);
-    const { signal } = options;
+    const left = new AbortController();
+    const records = this.#follow(options, left.signal);
+    // A generator queues these calls behind its pending poll, which may never end.
+    for (const name of ["return", "throw"] as const) {
+      const original = records[name].bind(records);
+      records[name] = (value: never) => {
+        left.abort();
+        return original(value);
+      };
+    }
+    return records;
+  }
+
+  async *#follow(
+    options: Omit<ReadKeyOptions, "limit">,
+    left: AbortSignal,
+  ): AsyncGenerator<RecordOf<T> & { readonly version: string }, void> {
+    checkNames("follow", options, ["after", "onInvalid", "signal"]);
+    const signal = options.signal === undefined ? left : anySignal([left, options.signal]);
     const { brokers, ports, retryBackoffMsMax } = this.#calls.context;
     let place: Located | undefined;
     let after: KeyPosition | undefined;
@@ -155,19 +172,20 @@ export class KeyLog<T = string> {
         if (place === undefined) [place, after] = await this.#locate("after", options.after, signal);
         page = await this.#page(place, { after, follows: true }, signal);
       } catch (error) {
-        signal?.throwIfAborted();
-        if (brokers.signal.aborted) return;
+        options.signal?.throwIfAborted();
+        if (left.aborted || brokers.signal.aborted) return;
         if (
           !isTransient(error) ||
           hasCode(error, "INCONSISTENT_TOPIC_ID", "UNKNOWN_TOPIC_OR_PARTITION", "CORRUPT_MESSAGE")
         )
           throw error;
-        await sleep(ports.clock, retryBackoffMsMax, signal);
+        await sleep(ports.clock, retryBackoffMsMax, options.signal);
         continue;
       }
       for (const stored of page.records) {
-        const [record] = await this.#decode(place, { records: [stored] });
-        signal?.throwIfAborted();
+        const [record] = await this.#decode(place, { records: [stored] }, options);
+        options.signal?.throwIfAborted();
+        if (record === undefined) continue;
         const version = place.versions.format({ offset: (stored.offset + 1) as Offset, epoch: stored.leaderEpoch });
         yield Object.assign(record as RecordOf<T> & object, { version });
       }
@@ -177,17 +195,23 @@ export class KeyLog<T = string> {
 
   async #append(given: unknown, options: AppendOptions): Promise<AppendReceipt> {
     const { context, order } = this.#calls;
+    if (typeof options === "string")
+      throw versionError("pass the version as append(records, { ifUnchanged: version })");
     checkNames("append", options, ["ifUnchanged", "signal"]);
     // A version that was lost on its way must not turn the condition off.
     const isConditional = "ifUnchanged" in options;
-    const { ifUnchanged = null, signal } = options;
+    const { ifUnchanged, signal } = options;
+    if (isConditional && ifUnchanged === undefined)
+      throw versionError(
+        "ifUnchanged is undefined; pass a version from read, which a new key has too, or leave it out",
+      );
     const encoding = encodeRecords(this.#topic, given);
     // The caller may reuse its buffers.
     const encoded = encoding instanceof Promise ? encoding : [encoding].flat().map(copyOf);
     const store = async (traceHeaders: readonly HeaderField[]) => {
       const records = [await encoded].flat().map(({ key, ...rest }) => (key === null ? rest : { key, ...rest }));
       const batch = appendBatchOf(context.ports, this.#key, records as ProducerRecord[], traceHeaders);
-      return this.#onTopic("ifUnchanged", isConditional ? ifUnchanged : undefined, signal, (place, after) =>
+      return this.#onTopic("ifUnchanged", ifUnchanged, signal, (place, after) =>
         this.#store(place, batch, records.length, after, signal),
       );
     };
@@ -278,8 +302,12 @@ export class KeyLog<T = string> {
     throw versionError(`${problem}; read this key for its version`);
   }
 
-  async #decode({ topic, topicId, partition }: Located, page: Pick<KeyPage, "records">): Promise<RecordOf<T>[]> {
-    const reader = TopicReader.of(this.#topic, undefined);
+  async #decode(
+    { topic, topicId, partition }: Located,
+    page: Pick<KeyPage, "records">,
+    options?: InvalidRecordOptions,
+  ): Promise<RecordOf<T>[]> {
+    const reader = TopicReader.of(this.#topic, options);
     const records: unknown[] = [];
     for (const { offset, leaderEpoch, timestampMs, content } of page.records) {
       // A copy, since a record that the application keeps would keep the whole response.
@@ -287,8 +315,9 @@ export class KeyLog<T = string> {
       const raw = new ConsumerRecord(topic, partition, offset, timestampMs, key, value, headers, leaderEpoch, topicId);
       const reading = reader?.read(raw) ?? raw;
       const record = reading instanceof Promise ? await reading : reading;
-      if (record instanceof InvalidRecordError) throw record;
-      records.push(record);
+      if (!(record instanceof InvalidRecordError)) records.push(record);
+      else if (reader!.onInvalid === undefined) throw record;
+      else await reader!.onInvalid(record);
     }
     return records as RecordOf<T>[];
   }

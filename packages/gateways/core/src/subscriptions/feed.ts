@@ -132,8 +132,8 @@ export class Feed {
    */
   want(partition: FeedPartition, offset: number): void {
     if (offset - partition.head <= aheadOffsetsMax || offset > partition.end || this.#consumer === undefined) return;
-    // Each watcher of a key would need its own read of the offsets in between. Watchers keep this read going anyway.
-    if (!this.#keyWatchers.isEmpty) return;
+    // A watcher's offsets must not follow the jump, since its key may lie in between.
+    this.#keyWatchers.wakeAll();
     partition.head = offset;
     // A seek to an offset cannot fail.
     void this.#consumer.seek(partition.partition, offset);

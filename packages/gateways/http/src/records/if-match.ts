@@ -9,10 +9,22 @@ import { HttpError } from "../problem.ts";
 const advice = "Read the key with GET and ?key=, and send that response's ETag unchanged, with its quotes.";
 
 /**
- * Returns the version in an If-Match header.
- * @throws {HttpError} 400, unless the header is one strong entity tag.
+ * Returns the version in a request's If-Match header, if it has one.
+ * @throws {HttpError} 400, unless the header is one strong entity tag; also for a condition that would be ignored.
  */
-export function parseIfMatch(header: string): string {
+export function conditionOf(headers: {
+  readonly "if-match"?: string | undefined;
+  readonly "if-none-match"?: string | undefined;
+}): string | undefined {
+  if (headers["if-none-match"] !== undefined)
+    throw new HttpError(
+      400,
+      "INVALID_REQUEST",
+      "a write takes If-Match, not If-None-Match; a key without records has an ETag too",
+      { advice },
+    );
+  const header = headers["if-match"];
+  if (header === undefined) return undefined;
   const version = /^"([^"]+)"$/.exec(header)?.[1];
   if (version !== undefined) return version;
   const problem = header.startsWith("W/")

@@ -15,7 +15,7 @@ import { readBody } from "../body.ts";
 import type { App, AppContext } from "../context.ts";
 import { recordsBodyBytesMax } from "../limits.ts";
 import { HttpError, statusOf } from "../problem.ts";
-import { appendIfMatch, parseIfMatch } from "../records/if-match.ts";
+import { appendIfMatch, conditionOf } from "../records/if-match.ts";
 import { remedyOf } from "../remedy.ts";
 import { documentationOnly } from "../validation.ts";
 
@@ -112,8 +112,7 @@ export function produceRoute(app: App, { gateway, memory }: AppContext): void {
       const warnings = new Set<string>();
       const onWarning = (warning: string) => warnings.add(warning);
       const trace = parseTraceContext(raw.headers.traceparent, raw.headers.tracestate);
-      const ifMatch = raw.headers["if-match"];
-      const ifUnchanged = ifMatch === undefined ? undefined : parseIfMatch(ifMatch);
+      const ifUnchanged = conditionOf(raw.headers);
       // As a chain, so that no variable keeps the body or the records alive while the acks are awaited.
       const deliveries = await readBody(raw, recordsBodyBytesMax, reservation)
         .then((body) =>

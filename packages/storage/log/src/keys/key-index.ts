@@ -59,6 +59,10 @@ export class KeyIndex implements LogKeys {
     return { id, memoryBytes: this.#memoryBytes, ...behind, problem };
   }
 
+  get indexedEnd(): number {
+    return this.#tail?.end ?? 0;
+  }
+
   /** The memory that `flushNewest` frees. */
   get newestBytes(): number {
     return this.#tail !== undefined && this.#tail.open.count > 0 ? this.#tail.open.memoryBytes : 0;
@@ -159,6 +163,7 @@ export class KeyIndex implements LogKeys {
   async close(deletesFiles = false): Promise<void> {
     const { runs } = this.#context;
     this.#isClosed = true;
+    this.#notifyAll();
     this.#tail = undefined;
     this.#holeTimer?.cancel();
     await Promise.all([this.#formerClosed, ...Object.values(this.#loops).map((loop) => loop.close())]);
@@ -185,6 +190,7 @@ export class KeyIndex implements LogKeys {
     const { log, runs, shared } = this.#context;
     const onKey = (hash: number) => this.#watchers.size > 0 && this.#notify(hash);
     runs.dropInvalid();
+    this.#notifyAll();
     this.#tail = new KeyScanner(Math.max(log.logStart, runs.end), Number.POSITIVE_INFINITY, shared.compression, onKey);
     this.#loops.follow.wake();
     this.tidy();
@@ -206,6 +212,7 @@ export class KeyIndex implements LogKeys {
       const hole = await readKeys(this.#context, tail, () => tail === this.#tail);
       if (hole !== undefined && tail === this.#tail) {
         this.#upkeep.noteHole(hole, hole.message);
+        this.#notifyAll();
         tail.restartAt(hole.until);
         this.tidy();
       }
@@ -250,6 +257,10 @@ export class KeyIndex implements LogKeys {
 
   #notify(hash: number | undefined): void {
     for (const wake of this.#watchers.get(hash) ?? []) wake();
+  }
+
+  #notifyAll(): void {
+    for (const hash of this.#watchers.keys()) this.#notify(hash);
   }
 
   #countMemory(): void {

@@ -80,8 +80,9 @@ export class KeyScanner {
         this.restartAt();
       }
       const hash = keyHashOf(reader.window, reader.keyAt, reader.keyAt + reader.keyLength);
-      this.open.add(hash, offset);
+      // Before `end` passes the record, since a follower goes on from there.
       this.#onKey?.(hash);
+      this.open.add(hash, offset);
     }
     return false;
   }

@@ -20,6 +20,7 @@ export const keyOperations: Operations<KeyApi> = defineOperations<KeyApi, KeySer
       encode: (results) => ({ results }),
     },
     waitMs,
+    endsAtDrain: true,
     large: "response",
   },
   appendKeys: {

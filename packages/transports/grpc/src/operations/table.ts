@@ -53,6 +53,8 @@ interface Behaviour<Args extends readonly unknown[], Result> {
   readonly send?: (call: (...args: Args) => Promise<Result>, ...args: Args) => Promise<Result>;
   /** For a long poll: how much longer than other calls a client waits. */
   readonly waitMs?: (...args: Args) => number;
+  /** Set for a long poll that changes nothing, so that a shutdown need not wait for it. */
+  readonly endsAtDrain?: boolean;
   /**
    * For a call between nodes: returns the id of the broker on whose behalf it is made. Over TLS, that must be the
    * caller.

@@ -4,7 +4,7 @@ import type { AcquiredJobs, Outcome, QueueApi } from "@varve/api";
 import type { IncomingStream, StreamStatus } from "@varve/runtime";
 import { queueOperations } from "../operations/queues.ts";
 import { UnaryCall } from "../server-streams/serve-unary.ts";
-import { drainingStatus, type ServedContext, type ServedStream } from "../server-streams/served-stream.ts";
+import type { ServedContext, ServedStream } from "../server-streams/served-stream.ts";
 import { okStatus } from "../wire/status.ts";
 import type { AcquireLimits } from "./acquire-limits.ts";
 import { encodeAcquireResponse, releaseAcquired } from "./acquire-response.ts";
@@ -25,15 +25,12 @@ export class AcquireCall extends UnaryCall {
     limits: AcquireLimits,
   ) {
     super(stream, context, onClosed, "acquire", (bytes, signal) => this.#serve(bytes, signal));
+    // The broker returns any jobs that it has chosen.
+    this.endsAtDrain = true;
     this.#stream = stream;
     this.#context = context;
     this.#queues = queues;
     this.#limits = limits;
-  }
-
-  /** Ends the poll at once. The broker returns any jobs that it has chosen. */
-  override drain(status: StreamStatus = drainingStatus): void {
-    this.finish(status);
   }
 
   override closed(): void {

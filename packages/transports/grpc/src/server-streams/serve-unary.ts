@@ -34,6 +34,8 @@ const callEnded = new DOMException("This operation was aborted", "AbortError");
 export class UnaryCall implements ServedStream {
   /** If set before the first message, the handler only borrows the request until it settles. */
   borrowsMessages = false;
+  /** Whether `drain` also ends the call while it runs. */
+  endsAtDrain = false;
   readonly #stream: IncomingStream;
   readonly #context: CallContext;
   readonly #onClosed: (stream: ServedStream) => void;
@@ -98,9 +100,9 @@ export class UnaryCall implements ServedStream {
     this.#onClosed(this);
   }
 
-  /** Closes the call if it still awaits its request. A running call completes. */
+  /** Closes the call if it still awaits its request. A running call completes, unless it `endsAtDrain`. */
   drain(status: StreamStatus = drainingStatus): void {
-    if (this.#state === "open") this.finish(status);
+    if (this.#state === "open" || this.endsAtDrain) this.finish(status);
   }
 
   /** Ignores the periodic check for idle and stalled streams, since the call's deadline covers both. */

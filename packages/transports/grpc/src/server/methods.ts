@@ -141,6 +141,7 @@ function unaryRoutes<Name extends string>(
         responseOf(operation, await invoke(api, operation, argumentsOf(operation, bytes, stream), signal)),
       );
       call.borrowsMessages = operation.bulk?.in === "request";
+      call.endsAtDrain = operation.endsAtDrain === true;
       return call;
     },
   ]);
