@@ -3,7 +3,7 @@
 import type { QueueJob, Varve } from "@varve/client";
 import { Ledger } from "../ledger.ts";
 import type { Workload } from "../workload.ts";
-import { closeAtShutdown, queuePolicy } from "./resources.ts";
+import { closeAtShutdown, deleteQueue, queuePolicy } from "./resources.ts";
 
 export const deadLetters: Workload = {
   name: "dead-letters",
@@ -32,7 +32,7 @@ export const deadLetters: Workload = {
         await queueOf(varve).redrive();
         return ledger.checkDelivered();
       },
-      remove: ({ varve }) => queueOf(varve).delete(),
+      remove: (client) => deleteQueue(client, queueOf(client.varve)),
     };
   },
 };

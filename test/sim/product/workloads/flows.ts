@@ -3,7 +3,7 @@
 import type { QueueJob, Varve } from "@varve/client";
 import { Ledger, problem } from "../ledger.ts";
 import type { Workload } from "../workload.ts";
-import { closeAtShutdown, queuePolicy } from "./resources.ts";
+import { closeAtShutdown, deleteQueue, queuePolicy } from "./resources.ts";
 
 const childrenOf = (value: string) => [`${value}/1`, `${value}/2`];
 
@@ -43,7 +43,7 @@ export const flows: Workload = {
           ...(depth === 0 ? [] : [`${depth} jobs are unfinished`]),
         ];
       },
-      remove: ({ varve }) => queueOf(varve).delete(),
+      remove: (client) => deleteQueue(client, queueOf(client.varve)),
     };
   },
 };

@@ -3,7 +3,7 @@
 import { JobError, type Varve } from "@varve/client";
 import { Ledger, problem } from "../ledger.ts";
 import type { Workload } from "../workload.ts";
-import { closeAtShutdown, queuePolicy } from "./resources.ts";
+import { closeAtShutdown, deleteQueue, queuePolicy } from "./resources.ts";
 
 const policy = { ...queuePolicy, rateLimit: { jobs: 30 }, resultRetentionMs: 3_600_000 };
 /** Each lookup costs several calls, so of the kept jobs only a sample is checked. */
@@ -45,7 +45,7 @@ export const jobRefs: Workload = {
         }
         return problem("refs give a wrong result", wrong);
       },
-      remove: ({ varve }) => queueOf(varve).delete(),
+      remove: (client) => deleteQueue(client, queueOf(client.varve)),
     };
   },
 };

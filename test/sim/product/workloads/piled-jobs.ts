@@ -5,7 +5,7 @@ import type { QueueJob, Varve } from "@varve/client";
 import { toFailure } from "@varve/model";
 import { Ledger, problem } from "../ledger.ts";
 import type { Workload } from "../workload.ts";
-import { closeAtShutdown, queuePolicy } from "./resources.ts";
+import { closeAtShutdown, deleteQueue, queuePolicy } from "./resources.ts";
 
 const delayMs = 30 * 86_400_000;
 const bulksPerWrite = 8;
@@ -65,7 +65,7 @@ export const piledJobs: Workload = {
         await queueOf(varve).resumeKey(pausedKey);
         return blocked.checkDelivered();
       },
-      remove: ({ varve }) => queueOf(varve).delete(),
+      remove: (client) => deleteQueue(client, queueOf(client.varve)),
     };
   },
 };

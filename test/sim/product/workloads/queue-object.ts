@@ -3,7 +3,7 @@
 import type { Varve } from "@varve/client";
 import { Ledger, problem } from "../ledger.ts";
 import type { Workload } from "../workload.ts";
-import { closeAtShutdown, queuePolicy } from "./resources.ts";
+import { closeAtShutdown, deleteQueue, queuePolicy } from "./resources.ts";
 
 export const queueObject: Workload = {
   name: "queue-object",
@@ -68,8 +68,8 @@ export const queueObject: Workload = {
           ...(depth === 0 ? [] : [`${depth} jobs are unfinished`]),
         ];
       },
-      async remove({ varve }) {
-        for (const queue of queuesOf(varve)) await queue.delete();
+      async remove(client) {
+        for (const queue of queuesOf(client.varve)) await deleteQueue(client, queue);
       },
     };
   },

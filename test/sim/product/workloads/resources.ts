@@ -1,6 +1,7 @@
 // Creates, reads and deletes the topics and groups of a workload, and ties its consumers to the client's lifetime.
 
-import type { ConsumerRecord } from "@varve/client";
+import type { ConsumerRecord, Queue } from "@varve/client";
+import { hasCode } from "@varve/model";
 import type { Client } from "../workload.ts";
 
 export const partitions = 2;
@@ -26,6 +27,22 @@ export async function removeAll({ varve: { admin } }: Pick<Client, "varve">, wor
   const groups = await admin.groups.list();
   for (const { groupId } of groups) if (isOwn(groupId)) await admin.groups.delete(groupId);
   for (const { name } of await admin.listTopics()) if (isOwn(name)) await admin.deleteTopic(name);
+}
+
+/** A client that is stopped just after creating a queue's topic has not marked it as the queue's own. */
+export async function deleteQueue(
+  { varve }: Pick<Client, "varve">,
+  queue: Pick<Queue, "name" | "delete">,
+): Promise<void> {
+  try {
+    await queue.delete();
+  } catch (error) {
+    if (!hasCode(error, "INVALID_CONFIG")) throw error;
+    // The manual's remedy.
+    const { topicId } = await varve.admin.describeTopic(queue.name);
+    await varve.admin.queues.configure(queue.name, { set: { "share.own.topic.id": topicId } });
+    await queue.delete();
+  }
 }
 
 /** The committed records, by partition and then by offset. */

@@ -3,7 +3,7 @@
 import type { QueueJob, Varve } from "@varve/client";
 import { Ledger, problem } from "../ledger.ts";
 import type { Workload } from "../workload.ts";
-import { closeAtShutdown, queuePolicy } from "./resources.ts";
+import { closeAtShutdown, deleteQueue, queuePolicy } from "./resources.ts";
 
 export const pausedKeys: Workload = {
   name: "paused-keys",
@@ -46,7 +46,7 @@ export const pausedKeys: Workload = {
         const keys = [...overrun].filter(([, atMs]) => !costs.mayLose(atMs)).map(([key]) => key);
         return [...ledger.checkDelivered(), ...problem("jobs ran while their keys were paused", keys)];
       },
-      remove: ({ varve }) => queueOf(varve).delete(),
+      remove: (client) => deleteQueue(client, queueOf(client.varve)),
     };
   },
 };
@@ -99,7 +99,7 @@ export const longestWait: Workload = {
           ...problem("jobs ran before their time", early),
         ];
       },
-      remove: ({ varve }) => queueOf(varve).delete(),
+      remove: (client) => deleteQueue(client, queueOf(client.varve)),
     };
   },
 };
