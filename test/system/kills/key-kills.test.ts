@@ -135,6 +135,8 @@ test(`counters lose and repeat nothing through ${kills} kills and freezes`, {
     if (kill % 2 === 0) supervisor.start([victim]);
     else supervisor.resume(victim);
     await supervisor.whenServing(signal);
+    // A node that freezes again and again would stay demoted for up to ten minutes.
+    await expect.poll(() => varve.admin.setDemoted(victim, false).then(() => true), patiently).toBe(true);
     await expect.poll(async () => (await partition()).inSyncReplicas, patiently).toHaveLength(3);
     expect((await history(random.pick(counters))).filter(isMiscounted)).toEqual([]);
   }

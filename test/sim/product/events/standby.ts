@@ -83,10 +83,11 @@ async function handOver(product: Product, random: Random, isForced: boolean, ret
 
 /**
  * Follows the advice of a returning cluster that rejects one of its own topics. That is right only for a topic that a
- * workload has recreated during a lost period, or whose restore it has not finished.
+ * workload has recreated or grown during a lost period, or whose restore it has not finished.
  */
 async function deleteUncopiedTopic(product: Product, returned: Site, admin: Admin, error: unknown): Promise<void> {
-  const [, name = ""] = /topic (\S+) exists in this cluster, and is no copy/.exec(String(error)) ?? [];
+  const rejection = /topic (\S+) (?:exists in this cluster, and is no copy|has more partitions than in the source)/;
+  const [, name = ""] = rejection.exec(String(error)) ?? [];
   const topic = topicByName(returned.image, name);
   if (topic === undefined) return;
   if (product.costs.hasLostSince(0) || topic.config["restore.id"] !== "") await admin.deleteTopic(name);
