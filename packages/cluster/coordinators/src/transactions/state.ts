@@ -13,7 +13,7 @@ export interface ActiveTransaction {
   readonly writer: ProducerIdentity;
   readonly startTimeMs: number;
   readonly partitions: readonly PartitionId[];
-  /** Those of `partitions` that only an inherited {@link Reservation} has added. This is not stored. */
+  /** The partitions that only an inherited {@link Reservation} has added. This is not stored. */
   readonly assumed?: readonly PartitionId[] | undefined;
 }
 
