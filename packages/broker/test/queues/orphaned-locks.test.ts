@@ -55,13 +55,15 @@ test.each(Object.keys(lockers).flatMap((kind) => [false, true].map((isRenewed) =
   "through leader changes, a $kind job keeps its key only while it is renewed ($isRenewed)",
   ({ kind, isRenewed }) =>
     withQueues(async (rig) => {
-      await rig.configure({ "share.order": "key", "share.retry.backoff.ms": 0 });
+      // An ordered queue reserves nothing for SDK workers, so the one with a reserved job gets its order later.
+      await rig.configure({ "share.order": kind === "reserved" ? "none" : "key", "share.retry.backoff.ms": 0 });
       await rig.send([{ key: "k" }]);
       await rig.acquire({ concurrency: 4 });
       await rig.ack(0);
       await lockers[kind](rig);
       for (const epoch of [1, 2, 3, 4]) {
         await rig.commit({ ...newEpoch(orders, epoch), partitionEpoch: epoch });
+        await rig.configure({ "share.order": "key" });
         await rig.send([{ key: "k" }]);
         expect(await rig.values({ memberId: "b" })).toEqual([]);
         if (isRenewed && epoch === 3) await rig.ack(1, "renew");
