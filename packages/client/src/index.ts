@@ -101,6 +101,7 @@ export type { RawJobs } from "./jobs/raw/raw-jobs.ts";
 export type { FailedAcquires, TakenJob, TakeOptions } from "./jobs/raw/raw-take.ts";
 export type { TopicPin } from "./jobs/raw/topic-pin.ts";
 export type * from "./jobs/schedules/index.ts";
+export * from "./jobs/steps/index.ts";
 export type {
   BalanceOptions,
   ChangeOptions,

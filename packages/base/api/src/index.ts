@@ -21,7 +21,7 @@ export * from "./job-peers.ts";
 export * from "./job-reports.ts";
 export * from "./job-subscription.ts";
 export * from "./jobs.ts";
-export type * from "./keys.ts";
+export * from "./keys.ts";
 export * from "./link-peers.ts";
 export * from "./memory.ts";
 export * from "./mirror-source.ts";

@@ -175,7 +175,20 @@ type JobVerb =
    * The job cannot go on yet. It returns after `delayMs`, and the delivery uses up no attempt. With
    * `isUnstarted`, no handler saw the job, so it does not count against the rate limit either.
    */
-  | { readonly kind: "postpone"; readonly delayMs: number; readonly isUnstarted?: boolean | undefined };
+  | {
+      readonly kind: "postpone";
+      readonly delayMs: number;
+      readonly isUnstarted?: boolean | undefined;
+      readonly suspension?: Suspension | undefined;
+    };
+
+/** Marks the postponement of a job with steps. queues.proto describes the fields. */
+export interface Suspension {
+  readonly keyHash: number;
+  readonly offset: Offset;
+  readonly epoch: number;
+  readonly cause: string;
+}
 
 export interface Acknowledgement extends OffsetRange {
   readonly id: PartitionId;

@@ -9,6 +9,9 @@ export interface KeyPosition {
   readonly epoch: number;
 }
 
+/** The `epoch` of a position that is known only by its offset. */
+export const uncheckedEpoch = -2;
+
 /** A call about some keys of one topic, to the leader of their partitions. */
 export interface KeyRequest<Entry> {
   readonly topicId: TopicId;

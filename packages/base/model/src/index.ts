@@ -50,6 +50,7 @@ export * from "./invariant.ts";
 export * from "./iso-time.ts";
 export * from "./job-filter.ts";
 export * from "./job-log.ts";
+export * from "./job-steps.ts";
 export * from "./jobs.ts";
 export * from "./join-bytes.ts";
 export * from "./json.ts";

@@ -21,6 +21,12 @@ export const queueHeaders = {
    * The header by which a record cancels the job with the given id. A record with this header is not a job itself.
    */
   cancel: "varve.job.cancel",
+  /** The header that describes a step of a job, as JSON. A record with this header is not a job itself. */
+  step: "varve.job.step",
+  /** The header with the name of an event, which wakes the job that the record's key names. Such a record is no job. */
+  event: "varve.job.event",
+  /** The header by which a redriven job runs all of its steps again. */
+  restart: "varve.job.restart",
   /** The header that is "1" if the job's result is to be kept. */
   keepResult: "varve.job.result",
   /**
@@ -96,6 +102,7 @@ const passageHeaders: readonly string[] = [
   queueHeaders.expiresAt,
   queueHeaders.onlyGroup,
   queueHeaders.onlyGroupScope,
+  queueHeaders.restart,
   // A redriven job must not replace a newer one.
   queueHeaders.deduplicationId,
   queueHeaders.deduplicationMode,

@@ -2498,6 +2498,19 @@ export interface JobResult {
   content: Uint8Array;
 }
 
+export interface SuspensionInput {
+  keyHash?: number | undefined;
+  offset?: number | undefined;
+  epoch?: number | undefined;
+  cause?: string | undefined;
+}
+export interface Suspension {
+  keyHash: number;
+  offset: number;
+  epoch: number;
+  cause: string;
+}
+
 export interface AcknowledgementInput {
   topicId?: Uint8Array | undefined;
   partition?: number | undefined;
@@ -2519,6 +2532,7 @@ export interface AcknowledgementInput {
   durationMs?: number | undefined;
   leaderEpoch?: number | undefined;
   isInterrupted?: boolean | undefined;
+  suspension?: SuspensionInput | null | undefined;
 }
 export interface Acknowledgement {
   topicId: Uint8Array;
@@ -2541,6 +2555,7 @@ export interface Acknowledgement {
   durationMs?: number | undefined;
   leaderEpoch?: number | undefined;
   isInterrupted: boolean;
+  suspension: Suspension | null;
 }
 
 export interface AcknowledgeRequestInput {

@@ -1126,6 +1126,12 @@ export const JobResult: Table = () => ({ name: "JobResult", fields: [
   { number: 1, name: "format", type: "string" },
   { number: 2, name: "content", type: "bytes", property: "bytes" },
 ] });
+export const Suspension: Table = () => ({ name: "Suspension", fields: [
+  { number: 1, name: "keyHash", type: "uint32" },
+  { number: 2, name: "offset", type: "int64", as: "offset" },
+  { number: 3, name: "epoch", type: "int32" },
+  { number: 4, name: "cause", type: "string" },
+] });
 export const Acknowledgement: Table = () => ({ name: "Acknowledgement", fields: [
   { number: 1, name: "topicId", type: "bytes", as: "uuid", isInId: true },
   { number: 2, name: "partition", type: "int32", isInId: true },
@@ -1147,6 +1153,7 @@ export const Acknowledgement: Table = () => ({ name: "Acknowledgement", fields: 
   { number: 18, name: "durationMs", type: "uint32", label: "optional" },
   { number: 19, name: "leaderEpoch", type: "int32", label: "optional" },
   { number: 20, name: "isInterrupted", type: "bool" },
+  { number: 21, name: "suspension", type: Suspension },
 ] });
 export const AcknowledgeRequest: Table = () => ({ name: "AcknowledgeRequest", fields: [
   { number: 1, name: "groupId", type: "string" },

@@ -1,6 +1,6 @@
 // The part of a call about keys that concerns one partition: its leadership, its index, and waits for either.
 
-import type { KeyPosition } from "@varve/api";
+import { type KeyPosition, uncheckedEpoch } from "@varve/api";
 import { epochBefore, type LogKeys } from "@varve/log";
 import { ClusterError, errorOf, getOrInsert, type Offset, throwIfFailed } from "@varve/model";
 import type { Leadership, Partition } from "@varve/partition";
@@ -68,9 +68,8 @@ export class KeyCall {
   /** Whether the log still has everything from this position on, and the same records before it. */
   has({ offset, epoch }: KeyPosition): boolean {
     const { log } = this.partition;
-    return (
-      offset === log.logStart || (offset > log.logStart && offset <= log.logEnd && epochBefore(log, offset) === epoch)
-    );
+    if (offset <= log.logStart || offset > log.logEnd) return offset === log.logStart;
+    return epoch === uncheckedEpoch || epochBefore(log, offset) === epoch;
   }
 
   /**

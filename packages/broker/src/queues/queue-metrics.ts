@@ -14,7 +14,7 @@ export function queueMetrics(metrics: Metrics): QueueMetrics {
   return {
     jobs: metrics.counter({
       name: "varve_queue_jobs_total",
-      help: "Jobs by event: an ack, an expired lock, or an ending such as dead-lettered or cancelled. The event failed counts every failed delivery again.",
+      help: "Jobs by event: an ack, an expired lock, or an ending such as dead-lettered or cancelled. The event failed counts every failed delivery again, and unmatched-event the events that found no unfinished job.",
       labels: ["event"],
     }),
     lost: metrics.counter({

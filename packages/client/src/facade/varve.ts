@@ -21,6 +21,7 @@ import type {
 } from "../jobs/client-calls/inference.ts";
 import { decodingServer, JobDecoder } from "../jobs/client-calls/typed-handlers.ts";
 import type { JobRef } from "../jobs/handles/index.ts";
+import { untypedEvents } from "../jobs/handles/job-events.ts";
 import { JobHandle } from "../jobs/handles/job-handle.ts";
 import { resultFormatOf } from "../jobs/handles/result-format.ts";
 import type {
@@ -39,6 +40,7 @@ import type {
 import type { QueueDefinition } from "../jobs/queue-object/define-queue.ts";
 import type { Queue } from "../jobs/queue-object/queue.ts";
 import type { AnyJobs, JobDefinitions, QueueOptions } from "../jobs/queue-object/queue-options.ts";
+import type { EventDefinitions, WithEvents } from "../jobs/steps/step-types.ts";
 import type { Consumer } from "../log/consumer/consumer.ts";
 import type { Assignment, ConsumerOptions } from "../log/consumer/consumer-options.ts";
 import type { GroupConsumer } from "../log/group/group-consumer.ts";
@@ -317,7 +319,10 @@ export class Varve implements AsyncDisposable {
    * ```
    * @throws {ClusterError} INVALID_CONFIG
    */
-  queue<const Jobs extends JobDefinitions = AnyJobs>(name: string, options?: QueueOptions<Jobs>): Queue<Jobs>;
+  queue<const Jobs extends JobDefinitions = AnyJobs, const Events extends EventDefinitions = EventDefinitions>(
+    name: string,
+    options?: QueueOptions<Jobs, Events>,
+  ): Queue<WithEvents<Jobs, Events>>;
   queue(name: string | QueueDefinition, options?: QueueOptions): Queue {
     return this.#resources.queue(name, options);
   }
@@ -391,6 +396,7 @@ export class Varve implements AsyncDisposable {
     const ref = withTopicName<JobRef>(given);
     return new JobHandle(this.#resources.lookups, group, ref, {
       format: topic === undefined ? undefined : resultFormatOf(topic),
+      events: untypedEvents(this.#resources.lookups, group, (record, options) => this.send(group, record, options)),
     });
   }
 

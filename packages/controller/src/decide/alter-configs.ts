@@ -31,7 +31,7 @@ export function alterConfigs(image: MetadataImage, change: ConfigChange): Decisi
   const texts = checkTopicConfig(image, name, change.set, problems);
   checkKeyIndexOptIn(topic, texts);
   const kept = [...configTexts].filter(([key]) => !change.unset.includes(key));
-  const added = keyIndexOverrides(name, [...kept, ...texts]);
+  const added = keyIndexOverrides(name, [...kept, ...texts], topic.growingTo ?? topic.partitions.size);
   const unset = change.unset.filter((key) => !added.some(([other]) => other === key));
   const records = configChanges(image, topic, [...texts, ...added], unset);
   return { records: change.validateOnly ? [] : records, response: undefined };

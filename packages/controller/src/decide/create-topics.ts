@@ -112,7 +112,7 @@ function createTopic(
   if (assignments !== undefined) checkAssignments(image, name, assignments, partitionCount, replicationFactor);
   checkReplicationFactor(image, name, replicationFactor, up);
   const given = checkTopicConfig(image, name, topic.config);
-  const config = [...given, ...keyIndexOverrides(name, given)];
+  const config = [...given, ...keyIndexOverrides(name, given, partitionCount)];
   checkTieredConfig(image, name, undefined, config);
   if (image.topics.size + taken.names.size >= topicsMax) {
     throw new ClusterError("POLICY_VIOLATION", `${name}: the cluster has ${topicsMax} topics, which is the limit`);

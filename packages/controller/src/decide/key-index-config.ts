@@ -7,17 +7,31 @@ type Texts = Iterable<readonly [key: string, value: string]>;
 
 /**
  * Completes the overrides that a topic would have. A history must not lose its start to a default, so a topic with a
- * key index that names no retention keeps its records.
+ * key index that names no retention keeps its records. A queue's topic does not, since retention waits for its jobs.
  * @returns the overrides to add.
  * @throws {ClusterError} INVALID_CONFIG
  */
-export function keyIndexOverrides(topicName: string, overrides: Texts): (readonly [key: string, value: string])[] {
+export function keyIndexOverrides(
+  topicName: string,
+  overrides: Texts,
+  partitionCount: number,
+): (readonly [key: string, value: string])[] {
   const texts = new Map(overrides);
-  if (texts.get("key.index") !== "true") return [];
+  const hasSteps = texts.get("job.steps") === "true";
+  if (texts.get("key.index") !== "true" && !hasSteps) return [];
   if (internalTopicNames.includes(topicName)) throw invalid(topicName, "an internal topic cannot have key.index");
   if (texts.get("remote.storage.enable") === "true")
     throw invalid(topicName, "key.index excludes remote.storage.enable, since each replica indexes its own disk");
-  return texts.has("retention.ms") ? [] : [["retention.ms", "-1"]];
+  if (!hasSteps) return texts.has("retention.ms") ? [] : [["retention.ms", "-1"]];
+  if (partitionCount > 1) throw invalid(topicName, "a queue with steps needs a topic with one partition");
+  const needed = [
+    ["key.index", "true"],
+    ["cleanup.policy", "delete"],
+  ] as const;
+  for (const [key, value] of needed)
+    if ((texts.get(key) ?? value) !== value)
+      throw invalid(topicName, `a queue with steps (job.steps) needs ${key}=${value}, or its jobs would lose them`);
+  return needed.filter(([key]) => !texts.has(key));
 }
 
 /** Checks that an existing topic may get these settings. @throws {ClusterError} INVALID_CONFIG */

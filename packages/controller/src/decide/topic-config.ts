@@ -24,7 +24,8 @@ export function checkTopicConfig(
 ): readonly (readonly [key: string, value: string])[] {
   for (const key of texts.keys())
     if (key.startsWith("queue.start.")) requireFeature(key, featureLevels.safeDefaults, featureLevel);
-  if (texts.has("key.index")) requireFeature("key.index", featureLevels.keyIndex, featureLevel);
+  for (const key of ["key.index", "job.steps"])
+    if (texts.has(key)) requireFeature(key, featureLevels.keyIndex, featureLevel);
   const parsed = parseTopicConfig(texts);
   const malformed = [...texts].flatMap(([key, text]) => throttledReplicasProblem(key, text) ?? []);
   malformed.push(...[...texts.keys()].filter(isManagedTopicKey).map(managedKeyProblem));

@@ -24,6 +24,13 @@ const coreTable = {
     restart: false,
     about: "When a write is acknowledged: once the in-sync replicas have it on disk (fsync) or in memory (replicated).",
   },
+  "job.steps": {
+    type: "boolean",
+    default: false,
+    restart: false,
+    about:
+      "The topic holds the steps of its queue's jobs. It then has key.index, one partition and no compaction. A queue with steps sets this.",
+  },
   "key.index": {
     type: "boolean",
     default: false,

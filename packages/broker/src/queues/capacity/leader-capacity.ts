@@ -5,7 +5,7 @@ import { compileJobFilter, type Failure } from "@varve/model";
 import type { Partition } from "@varve/partition";
 import { type LimitUse, type MemoryUse, shedLargestFirst, totalUse } from "@varve/runtime";
 import type { BrokerContext } from "../../context.ts";
-import { isCancel } from "../records/cancel-records.ts";
+import { isJob } from "../records/cancel-records.ts";
 import { queueHolder } from "./coordinator-capacity.ts";
 import { someRecord } from "./produced-records.ts";
 import type { QueueCapacity } from "./queue-capacity.ts";
@@ -99,7 +99,7 @@ export class LeaderCapacity {
     return someRecord(this.#broker.compression, batch, (reader) => {
       const { offset, timestamp, key, value } = reader;
       const headers = reader.headers();
-      if (isCancel({ rules: headers })) return false;
+      if (!isJob({ rules: headers })) return false;
       const { isDelayed } = toJob({ offset, count: 1, timestamp, keyHash: 0, rules: headers }, Infinity, nowMs);
       const isStalled = key !== null && queue.isStalled(hashBytes(key));
       const record = { offset, timestamp, key, value, headers };

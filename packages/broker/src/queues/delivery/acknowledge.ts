@@ -2,6 +2,7 @@
 
 import type { Acknowledgement, AcknowledgeRequest, Outcome } from "@varve/api";
 import type { Instant } from "@varve/coordinators";
+import { epochBefore } from "@varve/log";
 import { acknowledgementsMax, ClusterError, type Failure, failureOf, jobLockMsMax, partitionKey } from "@varve/model";
 import { acknowledgedOffsetsMax } from "../limits.ts";
 import type { LoadedQueue } from "../loaded/loaded-queue.ts";
@@ -61,7 +62,7 @@ async function inPartition(registry: QueueRegistry, request: AcknowledgeRequest)
         check(queue, range) ??
         reportFailure(range) ??
         lostJobFailure(queue, range) ??
-        applyOne(queue, memberId, range, now);
+        applyOne(queue, memberId, withoutMissedWake(queue, range), now);
       return failure === undefined ? done : failed(failure);
     });
     await queue.commit();
@@ -81,6 +82,19 @@ function applyOne({ jobs, tracker, throttle }: LoadedQueue, memberId: string, ra
   if ((action.kind === "return" || (action.kind === "postpone" && action.isUnstarted)) && failure === undefined)
     throttle.returned(firstOffset, lastOffset, action.isUnstarted === true, now.monotonicMs);
   return failure;
+}
+
+/**
+ * Keeps a job with steps ready if it may have missed an event. One that came while the job was running had nothing
+ * to wake.
+ */
+function withoutMissedWake({ place }: LoadedQueue, range: Acknowledgement): Acknowledgement {
+  const { action } = range;
+  if (action.kind !== "postpone" || action.suspension === undefined) return range;
+  const { keyHash, offset, epoch } = action.suspension;
+  const { log } = place.partition;
+  const isInLog = offset > log.logStart && offset <= log.logEnd && epochBefore(log, offset) === epoch;
+  return isInLog && log.keys?.surelyLacks(keyHash, offset) ? range : { ...range, action: { ...action, delayMs: 0 } };
 }
 
 function check({ source }: LoadedQueue, { firstOffset, lastOffset, action }: Acknowledgement): Failure | undefined {

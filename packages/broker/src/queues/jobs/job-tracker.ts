@@ -5,7 +5,7 @@ import { jobIdHasher, type LastDelivery, type NewJob } from "@varve/coordinators
 import { appendJobLog, failureOf, jobClaimsMax, jobIdBytesMax, type Offset, queueHeaders } from "@varve/model";
 import { redriveMarkOf } from "@varve/record";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
-import type { Cancel } from "../records/cancel-records.ts";
+import type { JobMention } from "../records/cancel-records.ts";
 import type { RecordRun } from "../records/record-run.ts";
 
 export interface JobTrackerOptions {
@@ -131,12 +131,17 @@ export class JobTracker {
    * @returns the jobs' offsets, or undefined if the records must be read again later.
    * @throws {ClusterError} COORDINATOR_NOT_AVAILABLE
    */
-  async findCancelled(cancels: readonly Cancel[]): Promise<Iterable<number> | undefined> {
-    const unused = { timestamp: -1, keepsResult: false, isRedriven: false, isUndeliverable: false };
-    const claims = cancels.map(({ offset, jobId }) => ({ ...unused, ...this.#hash(jobId), offset: offset as Offset }));
-    const offsets = await this.#ask(claims, true);
-    if (offsets?.size) this.#hasFreedIds = true;
+  async findCancelled(cancels: readonly JobMention[]): Promise<Iterable<number> | undefined> {
+    const offsets = await this.find(cancels);
+    if (offsets?.length) this.#hasFreedIds = true;
     return offsets;
+  }
+
+  /** Finds the earlier, unfinished job that each of these records names, if any. It fails as `findCancelled` does. */
+  find(mentions: readonly JobMention[]): Promise<number[] | undefined> {
+    const unused = { timestamp: -1, keepsResult: false, isRedriven: false, isUndeliverable: false };
+    const claims = mentions.map(({ offset, jobId }) => ({ ...unused, ...this.#hash(jobId), offset: offset as Offset }));
+    return this.#ask(claims, true);
   }
 
   /**
@@ -246,8 +251,9 @@ export class JobTracker {
   }
 
   async #claimIds(claims: readonly JobClaim[], jobs: readonly NewJob[]): Promise<NewJob[] | undefined> {
-    const duplicates = await this.#ask(claims, false);
-    if (duplicates === undefined) return undefined;
+    const found = await this.#ask(claims, false);
+    if (found === undefined) return undefined;
+    const duplicates = new Set(found);
     this.#rejection = undefined;
     this.#unclaimed = 0;
     // A duplicate has no delivery that would cause a state write, and its sender may be waiting for the
@@ -266,7 +272,7 @@ export class JobTracker {
    * `areCancels`, cancel.
    * @returns undefined if the coordinator is full, or the queue was reset meanwhile.
    */
-  async #ask(claims: readonly JobClaim[], areCancels: boolean): Promise<Set<number> | undefined> {
+  async #ask(claims: readonly JobClaim[], areCancels: boolean): Promise<number[] | undefined> {
     const { broker, router } = this.#context;
     const { groupId, partition, signal } = this.#place;
     const { stateEpoch } = this.#options;
@@ -277,13 +283,13 @@ export class JobTracker {
       this.#hasFreedIds = false;
       await this.#options.commit();
     }
-    const offsets = new Set<number>();
+    const offsets: number[] = [];
     try {
       for (let at = 0; at === 0 || at < claims.length; at += jobClaimsMax) {
         const part = claims.slice(at, at + jobClaimsMax);
         const request = { groupId, id: partition.id, stateEpoch, claims: part, ...(areCancels && { areCancels }) };
         const send = router.toShard(router.shardOf(groupId), signal, (peer, within) => peer.claimJobs(request, within));
-        for (const offset of await send) offsets.add(offset);
+        for (const offset of await send) offsets.push(offset);
       }
     } catch (error) {
       const { code, message } = failureOf(error);

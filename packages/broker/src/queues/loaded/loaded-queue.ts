@@ -378,7 +378,8 @@ export class LoadedQueue {
     }
     const offset = Math.max(to === "latest" ? leadership.lastStableOffset : to, partition.history.logStart);
     const { isStarted, counts, head } = this.jobs;
-    if (isStarted && to === "latest") this.jobs.edits.countPurged(counts.jobs + Math.max(0, offset - head.readOffset));
+    const unread = Math.max(0, offset - head.readOffset - this.source.steps.unread);
+    if (isStarted && to === "latest") this.jobs.edits.countPurged(counts.jobs + unread);
     this.jobs.reset(offset, leadership.leaderEpoch);
     this.#followSkipped();
     this.source.backlogScanner.restart();

@@ -90,7 +90,8 @@ export class StatusReader {
       this.#heldAt = { offset: lastStableOffset, sinceMs: now.monotonicMs };
     const heldBackMs = Math.floor(now.monotonicMs - (this.#heldAt?.sinceMs ?? now.monotonicMs));
     const counted = jobs.status(highWatermark, now);
-    const status = { ...counted, heldBack, oldestAgeMs: Math.max(counted.oldestAgeMs, heldBackMs) };
+    const depth = counted.depth - source.steps.unread;
+    const status = { ...counted, depth, heldBack, oldestAgeMs: Math.max(counted.oldestAgeMs, heldBackMs) };
     const problems = queueProblems(this.#context, {
       place,
       jobs,
@@ -136,6 +137,7 @@ export class StatusReader {
     const now = queue.advance();
     if (source.isBehindLogStart) return async () => source.followLogStart();
     if (!jobs.hasCandidates(now) && queue.canScan) return async () => queue.scan();
+    if (source.steps.isBehind) return async () => source.followSteps();
     if (!queue.canReadAhead) return undefined;
     if (jobs.head.readOffset < source.backlogScanner.expiredEnd(now.wallMs))
       return async () => queue.scan({ isAhead: true });

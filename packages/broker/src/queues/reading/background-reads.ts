@@ -22,6 +22,7 @@ export class BackgroundReads {
   readonly backlog: BackgroundReader;
   readonly #queue: ReadQueue;
   readonly #duplicates: BackgroundReader;
+  readonly #steps: BackgroundReader;
 
   constructor(clock: Clock, queue: ReadQueue) {
     const { jobs } = queue;
@@ -31,6 +32,15 @@ export class BackgroundReads {
     // A record is a duplicate only if its original is unfinished when it is read, so it must be read on
     // arrival.
     this.#duplicates = new BackgroundReader(clock, () => jobs.hasDeduplication && queue.canReadAhead, read);
+    this.#steps = new BackgroundReader(
+      clock,
+      () => queue.source.steps.isBehind,
+      async () => {
+        queue.advance();
+        await queue.source.followSteps();
+        queue.changed();
+      },
+    );
     // Unread records that the filter excludes would count as jobs, and hold retention back. Unread
     // delayed jobs would count as ready.
     const needsReading = () => jobs.settings["share.filter"] !== "" || jobs.counts.jobs > jobs.counts.locked;
@@ -48,6 +58,7 @@ export class BackgroundReads {
   start(): void {
     this.expiries.schedule();
     this.#duplicates.start();
+    this.#steps.start();
   }
 
   async #read(): Promise<void> {

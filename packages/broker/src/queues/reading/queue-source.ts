@@ -4,12 +4,12 @@
 import { type JobQueue, type NewJob, toJob } from "@varve/coordinators";
 import { compileJobFilter, failureOf, type JobPredicate, type JobTag, tagOfJobFilter } from "@varve/model";
 import type { LogRecord } from "@varve/record";
-import { awaited, byteLengthOf, runTask, type Task } from "@varve/runtime";
+import { awaited, byteLengthOf, releaseAll, runTask, type Task } from "@varve/runtime";
 import { delayLimitsOf } from "../jobs/job-topic.ts";
 import type { JobTracker } from "../jobs/job-tracker.ts";
 import type { QueueContext, QueuePlace } from "../queue-context.ts";
 import type { LossCause } from "../queue-metrics.ts";
-import { isCancel, separateCancels } from "../records/cancel-records.ts";
+import { isJob, separateCancels } from "../records/cancel-records.ts";
 import { type RecordSelector, readBytes, readCommittedRecords } from "../records/committed-records.ts";
 import type { RecordCache } from "../records/record-cache.ts";
 import type { RecordRun } from "../records/record-run.ts";
@@ -21,6 +21,7 @@ import { BacklogScanner } from "./backlog-scanner.ts";
 import { hasRedriveMark, withoutForeignCopies } from "./foreign-copies.ts";
 import { HeldCancels } from "./held-cancels.ts";
 import { NewJobRules, wholeFlowsCount } from "./new-job-rules.ts";
+import { StepRecords } from "./step-records.ts";
 
 /** The size of a read of new jobs while the record cache has space. Fewer reads cost less per job. */
 const bulkReadBytes = 1_048_576;
@@ -51,6 +52,7 @@ export type Reading = Promise<void> | undefined;
 export class QueueSource {
   readonly backlogScanner: BacklogScanner;
   readonly heldCancels: HeldCancels;
+  readonly steps: StepRecords;
   readonly #context: QueueContext;
   readonly #place: QueuePlace;
   readonly #jobs: JobQueue;
@@ -92,6 +94,7 @@ export class QueueSource {
     this.#selection = new RecordSelection(jobs, cache);
     // A read returns at least one whole batch.
     this.#scattered = new ScatteredReads(jobs, cache, (offset) => this.#fetchSelected(offset, 1));
+    this.steps = new StepRecords(context, place, jobs, tracker);
     this.heldCancels = new HeldCancels(context, place, () => jobs.head.readOffset);
     this.backlogScanner = new BacklogScanner(
       context,
@@ -167,6 +170,11 @@ export class QueueSource {
     return this.#reading ?? this.#start(this.#scan(this.#jobs.head.readOffset, isAhead));
   }
 
+  /** Makes one read for `steps`, while it `isBehind`. It waits and fails as `scan` does. */
+  followSteps(): Reading {
+    return this.#reading ?? this.#start(this.#followSteps());
+  }
+
   /**
    * Reads the record of the job at `offset` into the cache, or ends the job if its record is gone. If
    * another read is in progress, only waits for that read, so the caller must check the cache again.
@@ -190,7 +198,7 @@ export class QueueSource {
   ): Promise<{ readonly jobs: NewJob[]; readonly nextOffset: number }> {
     const { runs, nextOffset } = await this.#readRuns(from, this.#filter.tag);
     this.#place.signal.throwIfAborted();
-    const records = runs.flatMap((run) => (isCancel(run) ? [] : run.split())).filter(isWanted);
+    const records = runs.flatMap((run) => (isJob(run) ? run.split() : [])).filter(isWanted);
     const jobs = this.#toJobs(records).filter(({ ending }) => ending === undefined);
     return { jobs, nextOffset: Math.max(nextOffset, this.#place.partition.history.logStart) };
   }
@@ -256,7 +264,7 @@ export class QueueSource {
     const { leaderEpoch, bytes, corruption, skipped = 0 } = read;
     if (this.#jobs.head.readOffset !== from || read.nextOffset <= from) return;
     if (tag !== undefined && tag !== this.#filter.tag) return;
-    const separated = read.runs.some(isCancel) ? separateCancels(read) : undefined;
+    const separated = read.runs.every(isJob) ? undefined : separateCancels(read);
     let { runs, nextOffset } = separated ?? read;
     const filter = this.#filter;
     if (filter.matches !== undefined) runs = runs.flatMap((run) => run.split());
@@ -270,9 +278,11 @@ export class QueueSource {
     const claimed = this.#tracker.claim(runs, found);
     const jobs = claimed instanceof Promise ? yield* awaited(claimed) : claimed;
     if (jobs === undefined || this.#jobs.head.readOffset !== from) return;
+    if (separated !== undefined && !(yield* this.steps.follow(read.runs, nextOffset))) return;
     const cancels = separated?.cancels.filter(({ offset }) => offset < nextOffset);
     const cancelled = cancels?.length ? yield* awaited(this.#tracker.findCancelled(cancels)) : noOffsets;
     if (cancelled === undefined || this.#jobs.head.readOffset !== from) return;
+    this.steps.pass(separated === undefined ? [] : read.runs, nextOffset);
     const isSoon = isAhead ? isUrgent : isDue;
     const soon = jobs.every(isSoon) ? runs : runs.filter((_, at) => isSoon(jobs[at]!));
     this.#reservation.exclude(jobs, this.#context.broker.metadata.image.featureLevel);
@@ -283,6 +293,13 @@ export class QueueSource {
     this.#cache.add(soon, bytes, read.chunks);
     for (const offset of cancelled) this.#jobs.edits.change(offset, "cancel", this.#context.broker.clock.wallMs());
     if (corruption !== undefined) this.reportLoss(nextOffset - from, "corrupt", corruption);
+  }
+
+  *#followSteps(): Task<void> {
+    const from = this.steps.position;
+    const { runs, nextOffset, chunks = [] } = yield* this.#read(from, undefined);
+    if (this.steps.position === from) yield* this.steps.follow(runs, nextOffset);
+    releaseAll(chunks);
   }
 
   *#fetch(offset: number): Task<void> {

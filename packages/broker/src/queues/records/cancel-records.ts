@@ -1,17 +1,18 @@
 // Separates the records that cancel a job from those that are jobs. A transaction cancels a job with such a record.
 
-import { queueHeaders } from "@varve/model";
+import { isStepRecord, queueHeaders } from "@varve/model";
 import type { RecordHeader } from "@varve/record";
 import type { RecordRun } from "./record-run.ts";
 
-export interface Cancel {
+/** A record that names a job by its id: a cancel or an event. */
+export interface JobMention {
   readonly offset: number;
   readonly jobId: Uint8Array;
 }
 
 export interface SeparatedRead {
   readonly runs: readonly RecordRun[];
-  readonly cancels: readonly Cancel[];
+  readonly cancels: readonly JobMention[];
   readonly nextOffset: number;
 }
 
@@ -19,13 +20,18 @@ export function isCancel({ rules }: { readonly rules: readonly RecordHeader[] })
   return rules.length > 0 && rules.some(({ key }) => key === queueHeaders.cancel);
 }
 
+/** Whether a record is meant as a job. Cancels, steps and events are not. */
+export function isJob(record: { readonly rules: readonly RecordHeader[] }): boolean {
+  return record.rules.length === 0 || !(isCancel(record) || isStepRecord(record.rules));
+}
+
 /**
- * Splits the records of a log read into jobs and cancel records. It stops before a job that reuses an id which was
+ * Picks the jobs and the cancel records of a log read. It stops before a job that reuses an id which was
  * cancelled earlier in this read: until that cancel is stored, the job would be mistaken for a duplicate.
  */
 export function separateCancels(read: Omit<SeparatedRead, "cancels">): SeparatedRead {
   const runs: RecordRun[] = [];
-  const cancels: Cancel[] = [];
+  const cancels: JobMention[] = [];
   const cancelledIds = new Set<string>();
   for (const run of read.runs) {
     if (isCancel(run)) {
@@ -34,7 +40,7 @@ export function separateCancels(read: Omit<SeparatedRead, "cancels">): Separated
       cancelledIds.add(jobId.join());
     } else if (cancels.length > 0 && cancelledIds.has(headerOf(run, queueHeaders.jobId).join()))
       return { runs, cancels, nextOffset: run.offset };
-    else runs.push(run);
+    else if (isJob(run)) runs.push(run);
   }
   return { runs, cancels, nextOffset: read.nextOffset };
 }

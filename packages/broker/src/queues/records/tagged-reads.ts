@@ -210,7 +210,13 @@ function indexOf(runs: readonly RecordRun[], { header, isListed }: JobTag): Inde
   return index;
 }
 
-const commonHeaders: readonly string[] = [queueHeaders.jobId, queueHeaders.keepResult, queueHeaders.cancel];
+const commonHeaders: readonly string[] = [
+  queueHeaders.jobId,
+  queueHeaders.keepResult,
+  queueHeaders.cancel,
+  queueHeaders.step,
+  queueHeaders.event,
+];
 
 /**
  * Whether every group must see the record, whatever its filter. An unreadable record is dead-lettered in

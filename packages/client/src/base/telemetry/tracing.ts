@@ -220,6 +220,18 @@ export class Tracing {
     return this.#run(span, created, call);
   }
 
+  /** Runs `call`, which is an attempt at a step of `job`, in a span below that of the job's handler. */
+  async step<T>(job: ConsumerRecord, name: string, attempt: number, call: () => T): Promise<Awaited<T>> {
+    const parent = this.#attempts.get(job);
+    if (parent === undefined) return await call();
+    const attributes = { ...systemAttributes, "varve.step.name": name, "varve.step.attempt": attempt };
+    return await this.#run(
+      this.#start(`step ${job.topic}`, { kind: spanKinds.internal, attributes }, parent),
+      parent,
+      call,
+    );
+  }
+
   /** Marks the running attempt at `record` as failed, for an error that its handler does not throw. */
   fail(record: ConsumerRecord, error: unknown): void {
     const span = spanOf(this.#attempts.get(record) ?? rootContext);

@@ -296,7 +296,15 @@ export class QueueAdmin {
    * @param groupId the id of a queue, or of the consumer group of `varve.run` or `varve.pipeline`.
    */
   async redrive(groupId: string, options: RedriveOptions = {}): Promise<RedriveResult> {
-    rejectUnknown("redrive", options, ["limit", "endOffsets", "dryRun", "skipOrphans", "letters", "deadLetterTopic"]);
+    rejectUnknown("redrive", options, [
+      "limit",
+      "endOffsets",
+      "dryRun",
+      "skipOrphans",
+      "restart",
+      "letters",
+      "deadLetterTopic",
+    ]);
     const { limit } = withDefaults(redriveBounds, options);
     return redrive(this.#context, await findOwner(this.#context, groupId, options), { ...options, limit });
   }

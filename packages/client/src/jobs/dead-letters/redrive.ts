@@ -52,6 +52,8 @@ export interface RedriveOptions extends DiscardOptions {
    * later calls ignore them.
    */
   readonly skipOrphans?: boolean | undefined;
+  /** Makes jobs with steps run all of them again, with the same idempotency keys. By default they continue. */
+  readonly restart?: boolean | undefined;
 }
 
 export interface RedriveResult {
@@ -104,7 +106,7 @@ export async function redrive(
 export async function discard(
   context: ClientContext,
   owner: DeadLetterOwner,
-  options: Omit<RedriveOptions, "skipOrphans">,
+  options: Omit<RedriveOptions, "skipOrphans" | "restart">,
 ): Promise<DiscardResult> {
   const { count, more } = await new DeadLetterPass(context, owner, "discard", options).run();
   return { deadLetterTopic: owner.deadLetterTopic, discarded: count, more };
@@ -279,10 +281,11 @@ class DeadLetterPass {
     // A letter that an application has written may not say where its record was.
     const hasOrigin = [partition, offset, timestamp].every(Number.isSafeInteger);
     const origin = hasOrigin ? originHeaders(letter, topicId, { partition, offset, timestamp }) : [];
+    const restart = this.#options.restart ? [[queueHeaders.restart, "1"] as const] : [];
     const record = {
       key,
       value,
-      headers: [...kept, ...origin, ...markFor(this.#owner, letter, topicId)],
+      headers: [...kept, ...origin, ...restart, ...markFor(this.#owner, letter, topicId)],
       partition: this.#sources.has(keyOf({ topic, partition })) && !this.#hasMoved(letter) ? partition : undefined,
     };
     return { topic, topicId, record };

@@ -39,6 +39,8 @@ export interface CancelOptions extends DeadLetterOptions {
 export interface RetryJobOptions extends DeadLetterOptions {
   /** Only ends a delay or a backoff, and leaves a job that has been dead-lettered meanwhile. */
   readonly onlyDelayed?: boolean | undefined;
+  /** Makes a dead-lettered job with steps run all of them again. By default it continues at the failed step. */
+  readonly restart?: boolean | undefined;
 }
 
 /** What a job's `cancel`, `retry` or `discard` did. "promoted" means that a delayed job is now due. */
@@ -106,14 +108,14 @@ export async function retryJob(
   target: JobTarget,
   options: RetryJobOptions = {},
 ): Promise<JobChange> {
-  const { signal, onlyDelayed } = options;
+  const { signal, onlyDelayed, restart } = options;
   const outcome = await change(context, groupId, target, "promote", signal);
   if (outcome === "changed") return { changed: true, outcome: "promoted" };
   const found = outcome === "finished" ? await findLetters(context, groupId, target, options) : undefined;
   if (found === undefined || onlyDelayed) return { changed: false, outcome: found ? "dead-lettered" : outcome };
   // Discarded first, so that no interruption leaves a copy for a later redrive.
   if (found.copies.length > 0) await discard(context, found.owner, { letters: found.copies, signal });
-  const { redriven } = await redrive(context, found.owner, { letters: [found.newest], signal });
+  const { redriven } = await redrive(context, found.owner, { letters: [found.newest], restart, signal });
   return redriven > 0 ? { changed: true, outcome: "redriven" } : { changed: false, outcome };
 }
 

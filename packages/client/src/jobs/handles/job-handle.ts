@@ -1,19 +1,19 @@
 // One job of a queue, as `varve.job` returns it.
 
-import type { AwaitedJob, JobDescription, JobLookup } from "@varve/api";
+import type { JobDescription, JobLookup } from "@varve/api";
 import { ClusterError, validateGroupId } from "@varve/model";
-import { anySignal, sleep, type Timer } from "@varve/runtime";
+import { anySignal } from "@varve/runtime";
 import { describeValue } from "../../base/errors/describe-value.ts";
 import type { CallOptions } from "../../base/options/call-options.ts";
 import { isTransient } from "../../connection/brokers/brokers.ts";
 import { knownTopic } from "../../connection/routing/leader-calls.ts";
 import { ignoreMissingGroup } from "../../log/group-admin/queries.ts";
-import { decodeProgress } from "../../log/job-records/job-values.ts";
 import { InvalidValueError } from "../../log/typed/errors.ts";
 import { decodeStoredResult } from "../../log/typed/job-results.ts";
 import type { InTransaction, JobTransaction } from "../../log/typed/transactions.ts";
 import type { ValueFormat } from "../../log/typed/values.ts";
 import type { DeadLetterOptions } from "../dead-letters/dead-letter-owner.ts";
+import type { EventDefinitions, JobStep, NotifyArguments } from "../steps/step-types.ts";
 import { inCurrentTopic } from "./current-topic.ts";
 import { survivesAsLetter } from "./deleted-record.ts";
 import {
@@ -26,12 +26,12 @@ import {
   type RetryJobOptions,
   retryJob,
 } from "./job-actions.ts";
+import { type EventSender, type NotifyOptions, notifyJob, type SteppedJob, stepsOfJob } from "./job-events.ts";
 import type { JobLookups } from "./job-lookups.ts";
 import { invalidRef, parseRef } from "./job-ref.ts";
 import {
   isForgotten,
   isTopicGone,
-  isUnfinished,
   JobError,
   type JobPosition,
   type JobRef,
@@ -40,6 +40,7 @@ import {
   unknownStatus,
   withLetter,
 } from "./job-status.ts";
+import { ResultWait } from "./result-wait.ts";
 
 export interface ResultOptions<Result = unknown> extends CallOptions {
   /**
@@ -58,10 +59,6 @@ export interface ResultOptions<Result = unknown> extends CallOptions {
 
 /** The largest `timeoutMs` of `result`, which is the longest delay that a JavaScript timer supports. */
 const timeoutMsMax = 2_147_483_647;
-const lookupBackoffMs = 500;
-/** How long before its timeout `result` checks whether the queue is paused, so that the timeout error can say so. */
-const pauseCheckMs = 1_000;
-
 /**
  * Checks that the argument of `result` is an object, and not for example a bare timeout.
  * @throws {ClusterError} INVALID_CONFIG
@@ -87,13 +84,15 @@ export interface JobHandleOptions {
    * way needs the job's partition.
    */
   readonly transactions?: { cancel(tx: JobTransaction, jobId: string): Promise<void> };
+  /** Undefined if the queue is known to have no steps. */
+  readonly events?: EventSender | undefined;
 }
 
 /**
  * Refers to one job of a queue, to read its status, await its result, or cancel or retry it. A handle
  * holds no resources, and sends nothing until a method is called.
  */
-export class JobHandle<Result = unknown> {
+export class JobHandle<Result = unknown, Events = EventDefinitions> {
   /** The group id of the job's queue. */
   readonly group: string;
   /** The job's id, under the name that `send` and its receipts use. Always equal to `id`. */
@@ -102,6 +101,7 @@ export class JobHandle<Result = unknown> {
   readonly #format: ValueFormat | undefined;
   readonly #isTracked: boolean;
   readonly #transactions: JobHandleOptions["transactions"];
+  readonly #events: EventSender | undefined;
   readonly #position: JobPosition | undefined;
   readonly #timestamp: number | undefined;
   readonly #leaderEpoch: number | undefined;
@@ -118,6 +118,7 @@ export class JobHandle<Result = unknown> {
     this.#format = options.format;
     this.#isTracked = options.isTracked ?? false;
     this.#transactions = options.transactions;
+    this.#events = options.events;
     [this.jobId, this.#position, this.#timestamp, this.#leaderEpoch] = parseRef(ref);
   }
 
@@ -132,7 +133,7 @@ export class JobHandle<Result = unknown> {
    * the job.
    */
   static async locate(
-    handle: JobHandle,
+    handle: JobHandle<unknown, unknown>,
     signal: AbortSignal | undefined,
   ): Promise<{
     readonly status: JobStatus;
@@ -184,15 +185,16 @@ export class JobHandle<Result = unknown> {
     if (timeoutMs !== undefined && !(typeof timeoutMs === "number" && timeoutMs >= 1 && timeoutMs <= timeoutMsMax))
       throw new ClusterError("INVALID_CONFIG", `timeoutMs must be from 1 to ${timeoutMsMax}, not ${timeoutMs}`);
     const timeout = new AbortController();
-    const timers = timeoutMs === undefined ? [] : this.#abortAfter(timeoutMs, timeout);
+    const wait = new ResultWait({
+      lookups: this.#lookups,
+      group: this.group,
+      lookup: (signal) => this.#lookup(signal),
+      isLost: (job) => this.#isLost(job),
+    });
+    const timers = timeoutMs === undefined ? [] : wait.abortAfter(this.#name, timeoutMs, timeout);
     try {
       const signal = options.signal === undefined ? timeout.signal : anySignal([timeout.signal, options.signal]);
-      const job = await inCurrentTopic(
-        context,
-        this.#position?.topic,
-        () => this.#awaitEnd(onProgress, signal),
-        signal,
-      );
+      const job = await inCurrentTopic(context, this.#position?.topic, () => wait.awaitEnd(onProgress, signal), signal);
       if (job === undefined)
         throw new JobError(this.#name, {
           ...unknownStatus,
@@ -200,7 +202,7 @@ export class JobHandle<Result = unknown> {
           isFinished: true,
           position: this.#position,
         });
-      const status = await this.#retryThroughOutages(() => this.#withDeadLetter(toStatus(job), signal), signal);
+      const status = await wait.retryThroughOutages(() => this.#withDeadLetter(toStatus(job), signal), signal);
       if (job.state !== "accepted" || !job.keepsResult || status.resultError !== undefined)
         throw new JobError(this.#name, status);
       const result = this.#format === undefined ? status.result : await decodeStoredResult(this.#format, job.result);
@@ -208,6 +210,24 @@ export class JobHandle<Result = unknown> {
     } finally {
       for (const timer of timers) timer.cancel();
     }
+  }
+
+  /**
+   * Sends the job an event for its `job.waitFor`, and resolves once that is on disk. The job need not be waiting yet,
+   * but it must have been added: it gets only the events that follow its own record.
+   * @throws {InvalidValueError} for invalid data; {ClusterError} INVALID_CONFIG; the errors of `Varve.send`.
+   */
+  notify<Event extends keyof Events & string>(
+    event: Event,
+    ...rest: NotifyArguments<Events[Event], NotifyOptions>
+  ): Promise<void>;
+  notify(event: string, data?: unknown, options: NotifyOptions = {}): Promise<void> {
+    return notifyJob(this.#stepped, event, data, options);
+  }
+
+  /** Lists the job's steps, sleeps and waits, and the events that it has not taken. A running step is not listed. */
+  steps({ signal }: CallOptions = {}): Promise<JobStep[]> {
+    return stepsOfJob(this.#stepped, signal);
   }
 
   /**
@@ -243,6 +263,12 @@ export class JobHandle<Result = unknown> {
   /** Marks the job's dead letter as handled, without running the job again. */
   async discard(options: DeadLetterOptions = {}): Promise<JobChange> {
     return this.#change(discardJob, options);
+  }
+
+  get #stepped(): SteppedJob {
+    const status = async (signal: AbortSignal | undefined) =>
+      this.#withDeadLetter(toStatus(await this.#describe(signal)), signal);
+    return { lookups: this.#lookups, group: this.group, jobId: this.jobId, events: this.#events, status };
   }
 
   async #change(action: typeof cancelJob, options: CancelOptions): Promise<JobChange> {
@@ -307,97 +333,6 @@ export class JobHandle<Result = unknown> {
     return `the job at ${topic}-${partition} offset ${offset}${this.jobId ? ` (id ${id})` : ""} of queue ${this.group}`;
   }
 
-  #abortAfter(timeoutMs: number, timeout: AbortController): Timer[] {
-    const { clock } = this.#lookups.context.ports;
-    let reason = "";
-    const checkPause = async () => {
-      if (await this.#lookups.isPaused(this.group)) reason = "; the queue is paused";
-    };
-    const expire = () =>
-      timeout.abort(
-        new ClusterError("REQUEST_TIMED_OUT", `no result of ${this.#name} has arrived within ${timeoutMs} ms${reason}`),
-      );
-    return [
-      clock.setTimer(Math.max(timeoutMs / 2, timeoutMs - pauseCheckMs), () => void checkPause()),
-      clock.setTimer(timeoutMs, expire),
-    ];
-  }
-
-  /**
-   * Waits until the job has ended. If it was replaced by a duplicate or requeued from the dead-letter
-   * topic, this waits for that successor instead.
-   * @returns undefined if the queue has been deleted.
-   */
-  async #awaitEnd(onProgress: ResultOptions["onProgress"], signal: AbortSignal): Promise<JobDescription | undefined> {
-    const lookup = await this.#retryThroughOutages(() => this.#lookup(signal), signal);
-    const isOwn = (position: JobLookup["position"]) => isSame(position, lookup.position);
-    const describe = (position: JobLookup["position"]) =>
-      this.#lookups.describe({ ...lookup, position, checksTimestamp: isOwn(position) }, signal);
-    let job =
-      lookup.position === undefined ? await this.#retryThroughOutages(() => describe(undefined), signal) : undefined;
-    let position = lookup.position ?? job?.position;
-    let seenMs = 0;
-    let foundInEpoch = lookup.leaderEpoch;
-    for (;;) {
-      if (job !== undefined && job.progressTimeMs > seenMs) {
-        seenMs = job.progressTimeMs;
-        onProgress?.(decodeProgress(job.progress));
-      }
-      if (job !== undefined && !isUnfinished(job) && job.original === undefined) return job;
-      position = job?.original ?? job?.position ?? position!;
-      // The timestamp of a replacement or a redrive is not known, so the job's own record must still lead there.
-      const hasMoved = lookup.jobId === "" && lookup.timestamp !== undefined && !isOwn(position);
-      const sent = isOwn(position)
-        ? { timestamp: lookup.timestamp, leaderEpoch: lookup.leaderEpoch }
-        : hasMoved && { leaderEpoch: foundInEpoch };
-      const awaited: AwaitedJob = { position, ...sent, jobId: lookup.jobId, seenProgressMs: onProgress && seenMs };
-      job = await this.#lookups.watcherOf(this.group).next(awaited, job !== undefined, signal);
-      if (job === undefined || (this.#isLost(job) && !hasMoved)) return job;
-      if (hasMoved) {
-        const own = await this.#retryThroughOutages(() => describe(lookup.position).catch(ignoreMissingGroup), signal);
-        if (own !== undefined && this.#isLost(own)) return own;
-        if (own !== undefined && this.#isLost(job)) {
-          // A failover to a mirror lies between the two records. An epoch that has just failed would fail again at
-          // once.
-          foundInEpoch = own.leaderEpoch === foundInEpoch ? undefined : own.leaderEpoch;
-          job = own;
-          continue;
-        }
-        const isKnown = own !== undefined && own.state !== "deduplicated" && !isForgotten(toStatus(own));
-        if (isKnown && !isSame(own.position, position)) {
-          job = own;
-          continue;
-        }
-      }
-      // Only a lookup finds a redrive that is still unread, or the original of a forgotten duplicate.
-      if (job.state === "deadLettered" || (lookup.jobId !== "" && job.state === "unknown")) {
-        const latest = await this.#retryThroughOutages(() => describe(position).catch(ignoreMissingGroup), signal);
-        if (latest !== undefined && (job.state === "deadLettered" || !isSame(latest.position, position))) job = latest;
-      }
-    }
-  }
-
-  /**
-   * Repeats `attempt` through outages and until the queue exists. Only a lasting error or the signal
-   * ends the retries.
-   */
-  async #retryThroughOutages<T>(attempt: () => Promise<T>, signal: AbortSignal): Promise<T> {
-    const { brokers, ports, waits } = this.#lookups.context;
-    const wait = waits.track(`the client is waiting for the result of a job of queue ${this.group}`);
-    for (;;) {
-      try {
-        return await attempt();
-      } catch (error) {
-        signal.throwIfAborted();
-        if (!(error instanceof ClusterError) || isTopicGone(error)) throw error;
-        const { code, message } = error;
-        if (code !== "GROUP_ID_NOT_FOUND" && !isTransient(error)) throw error;
-        wait.retrying({ code, message });
-      }
-      await sleep(ports.clock, lookupBackoffMs, anySignal([signal, brokers.signal]));
-    }
-  }
-
   async #lookup(signal: AbortSignal | undefined): Promise<JobLookup> {
     const { context } = this.#lookups;
     const lookup = { groupId: this.group, jobId: this.jobId ?? "", position: undefined, checksTimestamp: true };
@@ -425,10 +360,4 @@ export class JobHandle<Result = unknown> {
  */
 function ifNoLookup(error: unknown): undefined {
   if (!(error instanceof ClusterError) || (isTransient(error) && !isTopicGone(error))) throw error;
-}
-
-function isSame(one: JobLookup["position"], other: JobLookup["position"]): boolean {
-  return (
-    one?.offset === other?.offset && one?.id.partition === other?.id.partition && one?.id.topicId === other?.id.topicId
-  );
 }

@@ -5,6 +5,7 @@ import { ClusterError, getOrInsert } from "@varve/model";
 import { anySignal, onAbort } from "@varve/runtime";
 import type { BrokerCall } from "../../connection/brokers/brokers.ts";
 import type { ClientContext } from "../../connection/client-context.ts";
+import { KeyCalls } from "../../log/keys/key-calls.ts";
 import { describeQueue } from "../queue-state/describe.ts";
 import { finalIfHeldBackBy } from "../queue-state/own-transaction.ts";
 import { isUnfinished, type JobPosition } from "./job-status.ts";
@@ -25,6 +26,8 @@ const watcherSweepMs = 600_000;
  */
 export class JobLookups {
   readonly context: ClientContext;
+  /** Reads and appends the steps of jobs. */
+  readonly keys: KeyCalls;
   readonly #watchers = new Map<string, JobWatcher>();
   readonly #waiting = new Set<() => void>();
   readonly #pauseChecks = new Map<string, Promise<boolean>>();
@@ -33,6 +36,7 @@ export class JobLookups {
 
   constructor(context: ClientContext) {
     this.context = context;
+    this.keys = new KeyCalls(context);
   }
 
   watcherOf(groupId: string): JobWatcher {

@@ -1,7 +1,6 @@
 // The handle of a job that a queue object has just added.
 
-import type { ValueFormat } from "../../log/typed/values.ts";
-import { JobHandle } from "../handles/job-handle.ts";
+import { JobHandle, type JobHandleOptions } from "../handles/job-handle.ts";
 import type { JobLookups } from "../handles/job-lookups.ts";
 import type { JobPosition, SavedJobRef } from "../handles/job-status.ts";
 import type { AddedFlow, AddedJob } from "./queue-options.ts";
@@ -23,7 +22,7 @@ export class AddedJobHandle extends JobHandle implements AddedFlow {
   constructor(
     lookups: JobLookups,
     stored: SavedJobRef,
-    format: ValueFormat | undefined,
+    options: JobHandleOptions,
     outcome: AddedJob["outcome"],
     children: readonly AddedFlow[] = noChildren,
   ) {
@@ -31,7 +30,7 @@ export class AddedJobHandle extends JobHandle implements AddedFlow {
     const topic = lookups.context.metadata.get(stored.topic);
     const partition = topic?.kind === "known" ? topic.partitions[stored.partition] : undefined;
     const leaderEpoch = partition?.leaderEpoch ?? leaderEpochMax;
-    super(lookups, stored.topic, { ...stored, leaderEpoch }, { format, isTracked: true });
+    super(lookups, stored.topic, { ...stored, leaderEpoch }, options);
     this.#leaderEpoch = leaderEpoch;
     this.position = { topic: stored.topic, partition: stored.partition, offset: stored.offset };
     this.outcome = outcome;

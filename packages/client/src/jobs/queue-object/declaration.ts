@@ -19,9 +19,8 @@ import type { QueueAdmin } from "../admin/queue-admin.ts";
 import { ownTopicKey } from "../queue-state/describe.ts";
 import { warnOfEarlierRecords } from "../settings/first-start.ts";
 import { GroupSettings } from "../settings/group-settings.ts";
-import { deadLetterKey, rateLimitSettings, settingsOf, settingText } from "../settings/option-settings.ts";
-import { checkRetry } from "./job-kinds.ts";
-import type { QueuePolicy } from "./queue-options.ts";
+import { checkRetry, deadLetterKey, rateLimitSettings, settingsOf, settingText } from "../settings/option-settings.ts";
+import type { JobDefinitions, QueueOptions, QueuePolicy } from "./queue-options.ts";
 
 export const policyNames: readonly (keyof QueuePolicy)[] = [
   "retry",
@@ -55,6 +54,7 @@ export class Declaration {
   readonly #context: ClientContext;
   readonly #name: string;
   readonly #policy: ReadonlyMap<QueueConfigKey, string>;
+  readonly #hasSteps: boolean;
   #isUpdating = false;
   /**
    * The id of the topic that this client has just created for the queue. Cleared once it is saved in
@@ -67,7 +67,8 @@ export class Declaration {
    * Validates the queue's limits and retry rules, without contacting the cluster.
    * @throws {ClusterError} INVALID_CONFIG
    */
-  constructor(context: ClientContext, name: string, policy: QueuePolicy) {
+  constructor(context: ClientContext, name: string, policy: QueueOptions<JobDefinitions>) {
+    this.#hasSteps = policy.steps === true;
     this.#context = context;
     this.#name = name;
     this.#policy = policySettings(policy);
@@ -187,10 +188,36 @@ export class Declaration {
   }
 
   async #createTopic(signal: AbortSignal): Promise<void> {
-    const spec = { name: this.#name, partitions: 1, config: { "cleanup.policy": "delete" } };
+    const config = { "cleanup.policy": "delete", ...(this.#hasSteps && { "job.steps": true }) };
+    const spec = { name: this.#name, partitions: 1, config };
     const need = `queue ${this.#name} needs its topic`;
     this.#createdTopicId = (await createTopicIfMissing(this.#context, spec, need, signal)) ?? this.#createdTopicId;
     await this.#context.metadata.resolve(this.#name, signal);
+    if (this.#hasSteps && this.#createdTopicId === undefined) await this.#addSteps(signal);
+  }
+
+  /** Gives steps to a queue that has had none. */
+  async #addSteps(signal: AbortSignal): Promise<void> {
+    const { brokers, metadata } = this.#context;
+    const topicName = this.#name;
+    const what = `turning on the steps of queue ${topicName}`;
+    const entries = await brokers
+      .lookUp(what, ({ admin }, within) => admin.describeConfigs(topicName, within), signal)
+      .catch(ifDenied);
+    const isOn = entries?.some(({ key, value }) => key === "job.steps" && value === "true");
+    // A user who may not see the settings can still see the index.
+    if (isOn ?? (await metadata.resolveFresh(topicName, signal)).recordLimits?.hasKeyIndex) return;
+    const change = { topicName, set: new Map([["job.steps", "true"]]), unset: [], validateOnly: false };
+    await brokers
+      .change(what, ({ admin }, within) => admin.alterConfigs(change, within), signal)
+      .catch((error: unknown) => {
+        ifDenied(error);
+        const { code, message } = error as ClusterError;
+        throw new ClusterError(
+          code,
+          `queue ${topicName} has no steps yet: ${message}; set job.steps=true on its topic`,
+        );
+      });
   }
 
   #settings(given: ReadonlyMap<QueueConfigKey, string>): GroupSettings {

@@ -3,6 +3,9 @@
 import { brandClass, ClusterError, validateGroupId, validateTopicName } from "@varve/model";
 import { processClock } from "../../base/node-ports.ts";
 import { checkNames } from "../../base/options/option-names.ts";
+import { parseRef } from "../handles/job-ref.ts";
+import type { EncodedEvent } from "../steps/step-formats.ts";
+import type { EventDefinitions, EventsOf, NotifyArguments, WithEvents } from "../steps/step-types.ts";
 import { policyNames, policySettings } from "./declaration.ts";
 import { type EncodedJob, encodeJob } from "./encoded-job.ts";
 import { FakeJobSource } from "./fake-job-source.ts";
@@ -34,10 +37,10 @@ export class QueueDefinition<Jobs extends JobDefinitions = AnyJobs> {
     if (typeof name !== "string") throw new ClusterError("INVALID_CONFIG", "queue takes a name, and then options");
     validateTopicName(name);
     validateGroupId(name);
-    checkNames(`queue ${name}`, options, ["jobs", "codec", ...policyNames]);
+    checkNames(`queue ${name}`, options, ["jobs", "codec", "steps", "events", ...policyNames]);
     this.name = name;
     this.options = options;
-    this.kinds = new JobKinds(name, options.jobs, options.codec);
+    this.kinds = new JobKinds(name, options);
     policySettings(options);
   }
 
@@ -59,6 +62,20 @@ export class QueueDefinition<Jobs extends JobDefinitions = AnyJobs> {
   }
 
   /**
+   * Validates an event as `notify` does, and returns its record without sending it, for example for an outbox table.
+   * @throws {InvalidValueError} for invalid data; {ClusterError} INVALID_CONFIG, INVALID_REQUEST
+   */
+  encodeEvent<Event extends keyof EventsOf<Jobs> & string>(
+    jobId: string,
+    event: Event,
+    ...rest: NotifyArguments<EventsOf<Jobs>[Event], never>
+  ): Promise<EncodedEvent>;
+  async encodeEvent(jobId: string, event: string, ...[data]: unknown[]): Promise<EncodedEvent> {
+    if (this.kinds.steps === undefined) throw this.kinds.invalid("events need steps: true");
+    return this.kinds.steps.encodeEvent({ jobId: parseRef({ jobId })[0]! }, event, data);
+  }
+
+  /**
    * The functions with which the test helper `fakeJob` encodes and decodes this queue's jobs.
    * @internal
    */
@@ -76,9 +93,9 @@ export class QueueDefinition<Jobs extends JobDefinitions = AnyJobs> {
  * ```
  * @throws {ClusterError} INVALID_CONFIG
  */
-export function defineQueue<const Jobs extends JobDefinitions = AnyJobs>(
-  name: string,
-  options: QueueOptions<Jobs> = {},
-): QueueDefinition<Jobs> {
-  return new QueueDefinition(name, options);
+export function defineQueue<
+  const Jobs extends JobDefinitions = AnyJobs,
+  const Events extends EventDefinitions = EventDefinitions,
+>(name: string, options: QueueOptions<Jobs, Events> = {}): QueueDefinition<WithEvents<Jobs, Events>> {
+  return new QueueDefinition<JobDefinitions>(name, options) as QueueDefinition<WithEvents<Jobs, Events>>;
 }

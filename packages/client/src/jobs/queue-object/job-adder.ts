@@ -1,4 +1,4 @@
-// Adds the jobs and flows of one queue object, in call order, and finds out what became of each.
+// Adds the jobs, flows and events of one queue object, in call order, and finds out what became of each.
 
 import { ClusterError, type Offset } from "@varve/model";
 import { onAbort, type Timer } from "@varve/runtime";
@@ -8,7 +8,11 @@ import type { Receipt } from "../../base/receipt.ts";
 import type { ProducerRecord } from "../../base/records/producer-record.ts";
 import { JobChecks } from "../../log/job-records/job-checks.ts";
 import { prepareJobs } from "../../log/job-records/prepare-jobs.ts";
+import type { ValueFormat } from "../../log/typed/values.ts";
+import type { EventSender, NotifyOptions } from "../handles/job-events.ts";
+import type { JobHandleOptions } from "../handles/job-handle.ts";
 import { isTopicGone } from "../handles/job-status.ts";
+import type { EncodedEvent, StepFormats } from "../steps/step-formats.ts";
 import { AddedJobHandle } from "./added-job.ts";
 import { type Admission, Admissions } from "./admissions.ts";
 import type { Declaration } from "./declaration.ts";
@@ -18,6 +22,7 @@ import type { IdClashes } from "./id-clashes.ts";
 import { type JobRecord, jobPartition, type NewJob } from "./job-records.ts";
 import type { QueueHost } from "./queue-host.ts";
 import type { AddedFlow, AddedJob } from "./queue-options.ts";
+import type { TransactionAdder } from "./transaction-adder.ts";
 
 /**
  * Stands in for the offset of a stored job when the broker recognized a resent batch but no longer knew
@@ -38,14 +43,31 @@ export class JobAdder {
   readonly #admissions: Admissions;
   readonly #clashes: IdClashes;
   readonly #checks: JobChecks;
+  readonly #transactions: TransactionAdder;
+  readonly #events: EventSender | undefined;
 
-  constructor(host: QueueHost, name: string, declaration: Declaration, clashes: IdClashes) {
+  /** @param formats undefined unless the queue has steps. */
+  constructor(
+    host: QueueHost,
+    name: string,
+    declaration: Declaration,
+    clashes: IdClashes,
+    transactions: TransactionAdder,
+    formats: StepFormats | undefined,
+  ) {
+    this.#transactions = transactions;
+    this.#events = formats && { formats, send: (encode, options) => this.#notify(encode, options) };
     this.#clashes = clashes;
     this.#host = host;
     this.#name = name;
     this.#declaration = declaration;
     this.#admissions = new Admissions(host.lookups, name);
     this.#checks = new JobChecks(host.context);
+  }
+
+  /** The options of a handle for one of the queue's jobs, whose result has this format. */
+  handleOptions(format: ValueFormat | undefined): JobHandleOptions {
+    return { format, isTracked: true, transactions: this.#transactions, events: this.#events };
   }
 
   async add(
@@ -79,7 +101,7 @@ export class JobAdder {
         const added = new AddedJobHandle(
           this.#host.lookups,
           stored,
-          jobs[at]!.kind.result,
+          this.handleOptions(jobs[at]!.kind.result),
           admissions?.[at]?.outcome ?? "added",
         );
         this.#clashes.check(jobs[at]!, added);
@@ -117,7 +139,7 @@ export class JobAdder {
         handles[at] = new AddedJobHandle(
           this.#host.lookups,
           stored,
-          kind.result,
+          this.handleOptions(kind.result),
           outcome,
           children.map((child) => handles[child]!),
         );
@@ -127,6 +149,17 @@ export class JobAdder {
     } finally {
       this.#host.adds.end();
     }
+  }
+
+  #notify(encode: () => MaybePromise<EncodedEvent>, options: NotifyOptions): Promise<void> {
+    if (options?.tx !== undefined) return this.#transactions.send(options.tx, encode);
+    const send = async () => {
+      await this.#store([encode()], (ready, declared) =>
+        this.#host.producer().sendAll(this.#name, ready, { signal: options.signal }, undefined, declared),
+      );
+    };
+    this.#host.adds.begin();
+    return send().finally(() => this.#host.adds.end());
   }
 
   #admissionOf(offset: Offset | undefined, hasId: boolean): MaybePromise<Admission> {

@@ -3,13 +3,12 @@
 import { ClusterError, jobFilterLengthMax, queueHeaders, workerHeaders } from "@varve/model";
 import { describeValue } from "../../base/errors/describe-value.ts";
 import { checkNames } from "../../base/options/option-names.ts";
-import { withDefaults } from "../../base/options/options.ts";
 import { codecProblem, schemaProblem } from "../../log/typed/define-topic.ts";
 import type { StandardSchema } from "../../log/typed/standard-schema.ts";
-import type { ValueCodec, ValueFormat } from "../../log/typed/values.ts";
-import { settingsOf } from "../settings/option-settings.ts";
-import { workBounds } from "../settings/work-options.ts";
-import type { AttemptOptions, JobDefinition, JobDefinitions } from "./queue-options.ts";
+import { anySchema, type ValueCodec, type ValueFormat, withTopic } from "../../log/typed/values.ts";
+import { checkRetry, checkTimeoutMs, settingsOf } from "../settings/option-settings.ts";
+import { StepFormats } from "../steps/step-formats.ts";
+import type { AttemptOptions, JobDefinition, JobDefinitions, QueueOptions } from "./queue-options.ts";
 
 export type Header = readonly [key: string, value: string];
 
@@ -25,7 +24,6 @@ export interface JobKind {
   readonly headers: readonly Header[];
 }
 
-const anySchema: StandardSchema = { "~standard": { version: 1, vendor: "varve", validate: (value) => ({ value }) } };
 /**
  * The schema for job results that have none of their own. A handler that returns nothing stores null, which is
  * read as undefined again.
@@ -54,18 +52,24 @@ export class JobKinds {
    * the queue has no custom codec, since the result is then plain JSON.
    */
   readonly anyResult: ValueFormat | undefined;
+  /** Undefined unless the queue has steps. */
+  readonly steps: StepFormats | undefined;
   readonly #queue: string;
   readonly #codecs: Readonly<Record<"data" | "result", ValueCodec | undefined>>;
   readonly #kinds = new Map<string, JobKind>();
 
   /**
-   * Checks a queue's `jobs` and `codec` options. Without definitions, any job name is accepted.
+   * Checks a queue's `jobs`, `codec`, `steps` and `events` options. Without definitions, any job name is accepted.
    * @throws {ClusterError} INVALID_CONFIG
    */
-  constructor(queue: string, definitions: JobDefinitions | undefined, codec: ValueCodec | undefined) {
+  constructor(queue: string, { jobs: definitions, codec, steps, events }: QueueOptions<JobDefinitions>) {
     this.#queue = queue;
     const problem = codecProblem(codec);
     if (problem !== undefined) throw this.invalid(problem);
+    if (steps !== undefined && typeof steps !== "boolean")
+      throw this.invalid(`steps is ${describeValue(steps)}; it must be true or false`);
+    if (events !== undefined && !steps) throw this.invalid("events needs steps: true");
+    this.steps = steps ? new StepFormats(queue, events, codec) : undefined;
     this.#codecs = { data: codec, result: codec && withTopic(codec, `${queue}.results`) };
     const jobPart = "a job's result";
     this.anyResult = codec && { name: queue, schema: anyResultSchema, codec: this.#codecs.result, jobPart };
@@ -133,23 +137,11 @@ export class JobKinds {
   }
 }
 
-/**
- * Wraps a codec so that its `encode` and `decode` are told that the value belongs to `topic`. Job results use a
- * different name from job data, so that a schema registry keeps their schemas apart.
- */
-function withTopic(codec: ValueCodec, topic: string): ValueCodec {
-  return { encode: (value) => codec.encode(value, { topic }), decode: (bytes) => codec.decode(bytes, { topic }) };
-}
-
 const retryHeaders = {
   "share.delivery.count.limit": queueHeaders.attempts,
   "share.retry.backoff.ms": queueHeaders.backoffMs,
   "share.retry.backoff.max.ms": queueHeaders.backoffMsMax,
 } as const;
-
-export function checkRetry(retry: AttemptOptions["retry"]): void {
-  if (retry !== undefined) checkNames("retry", retry, ["attempts", "backoffMs", "backoffMsMax"]);
-}
 
 /**
  * Builds the record headers that carry a job's name, retry options and timeout.
@@ -168,8 +160,4 @@ export function headersOf(name: string, shared: JobDefinition, own: AttemptOptio
     if (timeoutMs !== undefined) headers.set(workerHeaders.timeoutMs, String(checkTimeoutMs(timeoutMs)));
   }
   return [...headers];
-}
-
-export function checkTimeoutMs(timeoutMs: number | undefined): number {
-  return withDefaults({ timeoutMs: workBounds.processingTimeoutMs }, { timeoutMs }).timeoutMs;
 }

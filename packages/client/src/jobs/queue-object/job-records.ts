@@ -66,6 +66,7 @@ export function jobRecordOf(
     (retry ?? timeoutMs) === undefined ? kind.headers : headersOf(kind.name, kind.options, options);
   if (options.headers !== undefined) headers = headers.concat(ownHeaders(kinds, options.headers));
   if (deduplication !== undefined) headers = headers.concat(deduplicationHeaders(kinds, deduplication, options));
+  if (kinds.steps !== undefined) checkFitsSteps(kinds, options);
   if ((options.id ?? null) !== null) checkId(kinds, "id", options.id!);
   const jobOptions = jobOptionsOf(options);
   return markHandled(
@@ -100,6 +101,16 @@ function jobOptionsOf(options: AddOptions): JobOptions | undefined {
   const { id: jobId, priority, delayMs, deliverAt, expiresInMs, expiresAt } = options;
   if ((jobId ?? priority ?? delayMs ?? deliverAt ?? expiresInMs ?? expiresAt) === undefined) return undefined;
   return { jobId, priority, delayMs, deliverAt, expiresInMs, expiresAt };
+}
+
+/** Rejects the options that could end a job between two of its steps. */
+function checkFitsSteps(kinds: JobKinds, { expiresAt, expiresInMs, deduplication }: AddOptions): void {
+  if ((expiresAt ?? expiresInMs) !== undefined)
+    throw kinds.invalid(
+      "a job with steps cannot expire, since it would end half-way; check the time in its first step",
+    );
+  if ((deduplication?.mode ?? "drop") !== "drop")
+    throw kinds.invalid('a job with steps cannot be replaced, since it would end half-way; use the mode "drop"');
 }
 
 function ownHeaders(kinds: JobKinds, headers: NonNullable<AddOptions["headers"]>): JobRecord["headers"] {

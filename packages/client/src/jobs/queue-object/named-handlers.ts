@@ -10,8 +10,11 @@ import { InvalidRecordError, Rejection } from "../../log/typed/errors.ts";
 import { storableResult } from "../../log/typed/job-results.ts";
 import { decodeValue } from "../../log/typed/values.ts";
 import type { JobBatch } from "../settings/work-options.ts";
+import type { StepHost } from "../steps/step-delivery.ts";
+import { StepRun } from "../steps/step-run.ts";
 import type { BatchWork, JoinBatch } from "../worker/batch-call.ts";
 import type { JobSelectionOptions } from "../worker/job-selection.ts";
+import { Ending } from "../worker/lease.ts";
 import { childrenOf, invalidChildResultIn } from "./children.ts";
 import type { JobKind, JobKinds } from "./job-kinds.ts";
 import type { QueueHost } from "./queue-host.ts";
@@ -41,6 +44,7 @@ export class NamedHandlers {
   readonly #handlers = new Map<string, NamedHandler>();
   readonly #calls: JobCalls;
   readonly #mismatches: SchemaMismatches;
+  readonly #steps: StepHost | undefined;
 
   /**
    * Checks the handlers that were given to `queue.work`, and builds the filter that selects jobs with
@@ -60,6 +64,7 @@ export class NamedHandlers {
     const header = workerHeaders.name;
     this.keys = new WorkerKeys(host);
     this.#mismatches = new SchemaMismatches(host.context);
+    this.#steps = kinds.steps && { keys: host.lookups.keys, formats: kinds.steps, config: this.keys.config };
     this.#calls = {
       children: (job) => childrenOf(host.lookups, kinds, job),
       pauseKey: (job, key, delayMs) => this.keys.pause(job, key, delayMs),
@@ -115,8 +120,10 @@ export class NamedHandlers {
     }
     const { name, result, hasResult } = named.kind;
     try {
-      const decoded = new QueueJob(job, name, data, this.#calls);
-      const value = await (join === undefined ? named.handler(decoded) : join(decoded));
+      const steps = this.#steps && new StepRun(this.#steps, job);
+      const decoded = new QueueJob(job, name, data, steps ? { ...this.#calls, steps } : this.#calls);
+      const value = await (steps?.run(() => named.handler(decoded)) ?? (join ? join(decoded) : named.handler(decoded)));
+      if (value instanceof Ending) return value;
       if (!hasResult || value === jobEnded) return undefined;
       return result === undefined ? value : storableResult(result, value);
     } catch (thrown) {

@@ -1,10 +1,22 @@
 // What the handler of a queue object gets.
 
+import { ClusterError } from "@varve/model";
 import { checkNames } from "../../base/options/option-names.ts";
 import { Job, type PostponeOptions, type ReleaseOptions } from "../../log/job-records/job.ts";
 import { checkDelayMs } from "../../log/job-records/prepare-jobs.ts";
+import type { StandardSchema } from "../../log/typed/standard-schema.ts";
 import type { JobPosition, SavedJobRef } from "../handles/job-status.ts";
 import type { JobBatch } from "../settings/work-options.ts";
+import type {
+  EventData,
+  EventsOf,
+  JobSteps,
+  ResultOption,
+  StepContext,
+  StepOptions,
+  Stored,
+  WaitForOptions,
+} from "../steps/step-types.ts";
 import type { AnyJobs, ChildJob, JobData, JobName, JobOutput } from "./queue-options.ts";
 import { pausableKeyOf } from "./worker-keys.ts";
 
@@ -24,6 +36,8 @@ export const jobEnded = {} as JobEnded;
 export interface JobCalls {
   children(job: Job): Promise<unknown>;
   pauseKey(job: Job, key: string, delayMs: number): Promise<void>;
+  /** Undefined unless the queue has steps. */
+  readonly steps?: JobSteps | undefined;
 }
 
 /** The job that a handler of `queue.work` receives, with its name and validated data. */
@@ -112,6 +126,53 @@ export class QueueJob<Jobs = AnyJobs, Name extends JobName<Jobs> = JobName<Jobs>
     return this.#calls.children(this.raw) as Promise<ChildJob<Jobs>[]>;
   }
 
+  /** Runs a step whose result has a schema, and resolves with the schema's output. */
+  step<Input, Output>(
+    name: string,
+    run: (step: StepContext) => NoInfer<Input> | PromiseLike<NoInfer<Input>>,
+    options: StepOptions & Required<ResultOption<StandardSchema<Input, Output>>>,
+  ): Promise<Output>;
+  /**
+   * Runs `run` and stores its result. The handler starts from its beginning after each sleep, wait, retry or crash,
+   * and a step that has a stored result then resolves with it. The queue needs `steps: true`. See docs/steps.md.
+   * @param name must be unique among the job's steps.
+   * @throws {StepError} once the step has used up its attempts.
+   */
+  step<Result>(
+    name: string,
+    run: (step: StepContext) => Result,
+    options?: StepOptions & ResultOption<undefined>,
+  ): Promise<Stored<Awaited<Result>>>;
+  step(name: string, run: (step: StepContext) => unknown, options: StepOptions & ResultOption = {}): Promise<unknown> {
+    return this.#steps.step(name, run, options);
+  }
+
+  /**
+   * Resolves `durationMs` after the job first got here. Meanwhile the job holds no worker and no lock.
+   * @param name must be unique among the job's sleeps.
+   */
+  sleep(name: string, durationMs: number): Promise<void> {
+    return this.#steps.sleep(name, durationMs) as Promise<void>;
+  }
+
+  /** Waits for the job's next event of this name, without a time limit. */
+  waitFor<Event extends keyof EventsOf<Jobs> & string>(
+    event: Event,
+    options?: WaitForOptions & { readonly timeoutMs?: undefined },
+  ): Promise<EventData<EventsOf<Jobs>[Event]>>;
+  /**
+   * Waits for the job's next event of this name, which may have come before the call. Meanwhile the job holds no
+   * worker and no lock.
+   * @returns the event's data, or undefined if it has not come within `timeoutMs`.
+   */
+  waitFor<Event extends keyof EventsOf<Jobs> & string>(
+    event: Event,
+    options: WaitForOptions,
+  ): Promise<EventData<EventsOf<Jobs>[Event]> | undefined>;
+  waitFor(event: string, options: WaitForOptions = {}): Promise<unknown> {
+    return this.#steps.waitFor(event, options);
+  }
+
   /**
    * Runs the job again after `delayMs`, without using up an attempt. Return this call's promise from
    * the handler.
@@ -141,6 +202,14 @@ export class QueueJob<Jobs = AnyJobs, Name extends JobName<Jobs> = JobName<Jobs>
   async reject(cause?: unknown): Promise<JobEnded> {
     await this.raw.reject(cause);
     return jobEnded;
+  }
+
+  get #steps(): JobSteps {
+    if (this.#calls.steps !== undefined) return this.#calls.steps;
+    throw new ClusterError(
+      "INVALID_CONFIG",
+      `queue ${this.raw.topic}: step, sleep and waitFor need the queue option steps: true`,
+    );
   }
 }
 

@@ -13,6 +13,7 @@ import type { QueueCounts } from "../listing/overview.ts";
 import type { JobList, PeekedJob } from "../listing/peek.ts";
 import type { ScheduleRules, ScheduleTimes } from "../schedules/definition.ts";
 import type { BatchLimits, JobRetryOptions, RateLimit, WorkOptions } from "../settings/work-options.ts";
+import type { EventDefinitions } from "../steps/step-types.ts";
 
 /**
  * The retry and timeout options of one job, or of all jobs with one name. They override the queue's and
@@ -64,10 +65,15 @@ export interface QueuePolicy extends SharedPolicy {
   readonly keepFinished?: number | undefined;
 }
 
-export interface QueueOptions<Jobs extends JobDefinitions = AnyJobs> extends QueuePolicy {
+export interface QueueOptions<Jobs extends JobDefinitions = AnyJobs, Events extends EventDefinitions = EventDefinitions>
+  extends QueuePolicy {
   /** The queue's job names, each with its schemas. Default: any name, with any JSON. */
   readonly jobs?: Jobs | undefined;
-  /** Encodes the data and results of all jobs, for example to encrypt them. Default: JSON. */
+  /** Lets handlers use `job.step`, `job.sleep` and `job.waitFor`. See docs/steps.md. */
+  readonly steps?: boolean | undefined;
+  /** The events that jobs with steps can wait for, each with the schema of its data. Default: any, with any JSON. */
+  readonly events?: Events | undefined;
+  /** Encodes the data and results of all jobs, steps and events, for example to encrypt them. Default: JSON. */
   readonly codec?: ValueCodec | undefined;
 }
 
@@ -187,7 +193,7 @@ export type FlowJob<Jobs> = Named<Jobs, "name"> &
  */
 export type Flow<Jobs> = FlowJob<Jobs> & Pick<AddOptions, "id">;
 
-export interface AddedJob<Result = unknown> extends JobHandle<Result> {
+export interface AddedJob<Result = unknown, Events = EventDefinitions> extends JobHandle<Result, Events> {
   /** A reference to the added job that can be saved, for example as JSON, and passed to `queue.job` later. */
   readonly ref: SavedJobRef;
   /**
@@ -206,7 +212,7 @@ export interface AddedJob<Result = unknown> extends JobHandle<Result> {
   readonly outcome: JobAdmission | "unknown";
 }
 
-export interface AddedFlow<Result = unknown> extends AddedJob<Result> {
+export interface AddedFlow<Result = unknown, Events = EventDefinitions> extends AddedJob<Result, Events> {
   readonly children: readonly AddedFlow[];
 }
 

@@ -11,20 +11,22 @@ import type { EmptyOptions } from "../admin/empty.ts";
 import type { FlowStatus } from "../admin/flow.ts";
 import { type PausedKey, type PauseKeyOptions, pausedKeysOf } from "../admin/key-pauses.ts";
 import type { QueueAdmin, QueueDetails } from "../admin/queue-admin.ts";
-import type { DiscardResult, LetterPosition, RedriveResult } from "../dead-letters/redrive.ts";
+import type { DiscardResult, LetterPosition, RedriveOptions, RedriveResult } from "../dead-letters/redrive.ts";
 import { JobHandle } from "../handles/job-handle.ts";
 import type { JobRef } from "../handles/job-status.ts";
 import type { FinishedJob } from "../listing/finished.ts";
 import type { JobList, PageOptions, PeekedJob } from "../listing/peek.ts";
 import type { Schedule } from "../schedules/definition.ts";
+import { checkTimeoutMs } from "../settings/option-settings.ts";
 import { batchSizeAdvice, type QueueRun } from "../settings/work-options.ts";
+import type { EventsOf } from "../steps/step-types.ts";
 import { Declaration } from "./declaration.ts";
 import type { QueueDefinition } from "./define-queue.ts";
 import type { FakeJobSource } from "./fake-job-source.ts";
 import { flatten, flowRecordsOf } from "./flow-records.ts";
 import { IdClashes } from "./id-clashes.ts";
 import { JobAdder } from "./job-adder.ts";
-import { checkTimeoutMs, type JobKinds } from "./job-kinds.ts";
+import type { JobKinds } from "./job-kinds.ts";
 import { addOptionNames, jobRecordOf, type NewJobs } from "./job-records.ts";
 import { withData } from "./listed-jobs.ts";
 import { NamedHandlers } from "./named-handlers.ts";
@@ -97,8 +99,8 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
     this.#host = host;
     this.#kinds = kinds;
     this.#declaration = new Declaration(host.context, name, options);
-    this.#adder = new JobAdder(host, name, this.#declaration, clashes);
     this.#transactions = new TransactionAdder(host, name, this.#declaration, clashes);
+    this.#adder = new JobAdder(host, name, this.#declaration, clashes, this.#transactions, kinds.steps);
   }
 
   /** Creates the queue's topic and group now, if needed. Otherwise its first use does that. */
@@ -134,7 +136,7 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
   add<Name extends keyof Jobs & string>(
     name: Name,
     ...rest: AddArguments<Jobs[Name]>
-  ): Promise<AddedJob<JobResultOf<Jobs[Name]>>>;
+  ): Promise<AddedJob<JobResultOf<Jobs[Name]>, EventsOf<Jobs>>>;
   add(name: string, data?: unknown, options: AddOptions & AnyCall = {}): Promise<unknown> {
     const encode = (): NewJobs => {
       this.#checkCall("add", options, addCallNames);
@@ -157,7 +159,7 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
    * Adds several jobs, and resolves with a handle for each. If any job is invalid, none is added. After
    * any other error, some may be stored: a `DeliveryError` has each job's result in `results`.
    */
-  addBulk(list: readonly JobToAdd<Jobs>[], call?: AddCallOptions): Promise<AddedJob[]>;
+  addBulk(list: readonly JobToAdd<Jobs>[], call?: AddCallOptions): Promise<AddedJob<unknown, EventsOf<Jobs>>[]>;
   addBulk(list: unknown, call: AnyCall = {}): Promise<unknown> {
     const encode = (): NewJobs => {
       this.#checkCall("addBulk", call, callNames);
@@ -181,7 +183,7 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
   addFlow<Name extends keyof Jobs & string>(
     flow: Flow<Jobs> & { readonly name: Name },
     options?: AddCallOptions,
-  ): Promise<AddedFlow<JobResultOf<Jobs[Name]>>>;
+  ): Promise<AddedFlow<JobResultOf<Jobs[Name]>, EventsOf<Jobs>>>;
   addFlow(given: unknown, call: AnyCall = {}): Promise<unknown> {
     const flow = given as Flow<AnyJobs>;
     const encode = () => {
@@ -218,21 +220,19 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
    * ```
    */
   workBatches(handlers: BatchHandlers<Jobs>, options: QueueBatchWorkOptions = {}): QueueRun {
+    if (this.#kinds.steps !== undefined)
+      throw this.#kinds.invalid("a queue with steps runs its jobs with work, one by one");
     const { named, workOptions, worker } = this.#prepareWorker(handlers, options, ["batchSize", ...workOptionNames]);
     return this.#host.queues.workBatches(this.name, workOptions, named.batchWork, worker);
   }
 
   /** Returns a handle for one job, by its id, its saved `ref` or its position. */
-  job(ref: JobRef): JobHandle;
+  job(ref: JobRef): JobHandle<unknown, EventsOf<Jobs>>;
   /** Returns a handle for one job, whose result is validated and typed by the result schema of `name`. */
-  job<Name extends keyof Jobs & string>(ref: JobRef, name: Name): JobHandle<JobResultOf<Jobs[Name]>>;
-  job(ref: JobRef, name?: string): JobHandle {
+  job<Name extends keyof Jobs & string>(ref: JobRef, name: Name): JobHandle<JobResultOf<Jobs[Name]>, EventsOf<Jobs>>;
+  job(ref: JobRef, name?: string): JobHandle<unknown, EventsOf<Jobs>> {
     const format = name === undefined ? this.#kinds.anyResult : this.#kinds.get(name).result;
-    return new JobHandle(this.#host.lookups, this.name, ref, {
-      format,
-      isTracked: true,
-      transactions: this.#transactions,
-    });
+    return new JobHandle(this.#host.lookups, this.name, ref, this.#adder.handleOptions(format));
   }
 
   /** Describes every job in the flow (tree of jobs) that this job belongs to. Undefined if the job is in no flow. */
@@ -274,9 +274,7 @@ export class Queue<Jobs extends JobDefinitions = AnyJobs> {
   }
 
   /** Puts dead letters back into the queue as new jobs: those in `letters`, or all. */
-  redrive(
-    options: CallOptions & { readonly letters?: readonly LetterPosition[]; readonly limit?: number } = {},
-  ): Promise<RedriveResult> {
+  redrive(options: Pick<RedriveOptions, "letters" | "limit" | "restart" | "signal"> = {}): Promise<RedriveResult> {
     return this.#manage(options, (admin) => admin.redrive(this.name, options));
   }
 

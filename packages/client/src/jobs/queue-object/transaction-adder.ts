@@ -65,10 +65,17 @@ export class TransactionAdder {
   /** Adds a record to the transaction that cancels the job with this id. It fails as `add` does. */
   cancel(tx: JobTransaction, jobId: string): Promise<void> {
     const record = { value: null, headers: [[queueHeaders.cancel, jobId]], partition: jobPartition } as const;
+    return this.send(tx, () => {
+      this.#names.get(tx)?.delete(jobId);
+      return record;
+    });
+  }
+
+  /** Adds a record that is no job, such as an event, to the transaction. It fails as `add` does. */
+  send(tx: JobTransaction, encode: () => MaybePromise<JobRecord>): Promise<void> {
     return sendPrepared(this.#context, tx, this.#name, () => {
       this.#watch(tx.signal);
-      this.#names.get(tx)?.delete(jobId);
-      return this.#check([record], tx.signal);
+      return andThen(encode(), (record) => this.#check([record], tx.signal));
     });
   }
 

@@ -25,7 +25,7 @@ export class WorkerKeys {
    * the request ends.
    */
   readonly #pausing = new Map<string | undefined, { readonly requested: Promise<unknown>; untilMs: number }>();
-  /** The request for the queue's settings that is in flight. Concurrent `blocksOtherJobs` calls share it. */
+  /** The request for the queue's settings that is in flight. Concurrent callers share it. */
   #config: ReturnType<QueueHost["admin"]["queues"]["config"]> | undefined;
 
   constructor(host: QueueHost) {
@@ -66,15 +66,21 @@ export class WorkerKeys {
     return this.#pausing.get(keyTextOf(job))?.requested.then(giveBack);
   }
 
+  /** Reads the settings of the job's queue. Undefined if that fails. */
+  readonly config = async (job: Job): Promise<Readonly<Record<string, string | undefined>> | undefined> => {
+    this.#config ??= this.#host.admin.queues.config(job.topic);
+    const config = await this.#config.catch(() => undefined);
+    this.#config = undefined;
+    return config;
+  };
+
   /**
    * Whether this running job keeps others waiting, through a concurrency limit, key order or a
    * deduplication id. Also true if the queue's settings cannot be read.
    */
   readonly blocksOtherJobs = async (job: Job): Promise<boolean> => {
     if (textOf(job, queueHeaders.deduplicationId) !== undefined) return true;
-    this.#config ??= this.#host.admin.queues.config(job.topic);
-    const config = await this.#config.catch(() => undefined);
-    this.#config = undefined;
+    const config = await this.config(job);
     if (config === undefined || Number(config["share.partition.concurrency"]) > 0) return true;
     return job.key !== null && (config["share.order"] === "key" || Number(config["share.key.concurrency"]) > 0);
   };

@@ -10,9 +10,10 @@ import {
   queueOptionNames,
   validateTopicName,
 } from "@varve/model";
+import { checkNames } from "../../base/options/option-names.ts";
 import { withDefaults } from "../../base/options/options.ts";
 import { checkChoice } from "../../log/group/group-options.ts";
-import type { RateLimit, WorkOptions } from "./work-options.ts";
+import { type RateLimit, type WorkOptions, workBounds } from "./work-options.ts";
 
 export const deadLetterKey = "errors.deadletterqueue.topic.name";
 
@@ -96,4 +97,12 @@ function filterText(filter: JobFilter | false): string {
 export function describeDifference(key: QueueConfigKey, stored: string | undefined, wanted: string): string {
   const print = (text: string) => (text === "-1" ? "unlimited" : text || "false");
   return `${queueOptionNames[key] ?? key} is ${print(stored ?? String(queueConfigTable[key].default))}, not ${print(wanted)}`;
+}
+
+export function checkRetry(retry: WorkOptions["retry"]): void {
+  if (retry !== undefined) checkNames("retry", retry, ["attempts", "backoffMs", "backoffMsMax"]);
+}
+
+export function checkTimeoutMs(timeoutMs: number | undefined): number {
+  return withDefaults({ timeoutMs: workBounds.processingTimeoutMs }, { timeoutMs }).timeoutMs;
 }

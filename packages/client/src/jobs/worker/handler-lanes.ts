@@ -8,7 +8,7 @@ import { acceptWith, keepsResult } from "../../log/job-records/job-values.ts";
 import { OutageWaits } from "../../log/run/outage-waits.ts";
 import type { JobHandler, QueueRun } from "../settings/work-options.ts";
 import { type BatchOutcomes, type BatchWork, callBatch } from "./batch-call.ts";
-import type { AckCallback, Batch, Lease } from "./lease.ts";
+import { type AckCallback, type Batch, Ending, type Lease } from "./lease.ts";
 import type { QueueWorker } from "./queue-worker.ts";
 
 /**
@@ -43,6 +43,7 @@ export function runHandlers(worker: QueueWorker, handler: JobHandler | BatchWork
   const lanes = new HandlerLanes(worker, handler);
   worker.handlers = lanes.ended;
   worker.onStuck = (lease, error) => lanes.giveUp(lease, error);
+  worker.onStepFailure = (job, error) => void report(worker, error, leaseOf(job), job);
   // A promise of its own, so that a failure that the application ignores is an unhandled rejection.
   const run = worker.closed.then();
   const ready = (options?: CallOptions) =>
@@ -217,6 +218,11 @@ class HandlerLanes {
     const lease = leaseOf(job);
     lane.release?.();
     this.#outages.succeeded(job);
+    if (result instanceof Ending) {
+      this.#finish(lease, job, result.action, nowMs);
+      if (result.error !== undefined) void report(this.#worker, result.error, lease, job);
+      return;
+    }
     const action = actionOnReturn(this.#worker, lease);
     this.#finish(lease, job, hasResult && action === accept ? acceptWith(result) : action, nowMs);
   }

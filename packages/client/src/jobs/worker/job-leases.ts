@@ -41,6 +41,8 @@ export interface JobLeasesOptions {
   readonly onBlocked: (lease: Lease, blockedMs: number) => void;
   /** Called when the application fails a running job with `job.release` or `job.reject`. */
   readonly onFailure: (job: Job, cause: unknown) => void;
+  readonly onStepFailure: LeaseOwner["reportStepFailure"];
+  readonly onLateHandler: LeaseOwner["reportLateHandler"];
 }
 
 /**
@@ -51,6 +53,7 @@ export interface JobLeasesOptions {
  * when a lock may have expired, a prefetched job is not started, and a running job's signal aborts.
  */
 export class JobLeases implements LeaseOwner {
+  isLeaving = false;
   readonly #options: JobLeasesOptions;
   readonly #held = new LeaseSet();
   /**
@@ -63,7 +66,6 @@ export class JobLeases implements LeaseOwner {
   readonly #alarm: Alarm;
   #running = 0;
   #finished: PromiseWithResolvers<void> | undefined;
-  #isLeaving = false;
   #isDisposed = false;
 
   constructor(options: JobLeasesOptions) {
@@ -119,10 +121,39 @@ export class JobLeases implements LeaseOwner {
     }
     lease.state = "running";
     lease.startedAtMs = nowMs;
-    lease.timeoutAtMs = nowMs + (lease.ownTimeoutMs ?? this.#options.processingTimeoutMs);
+    lease.timeoutAtMs = nowMs + this.timeoutMsOf(lease);
     this.#running += 1;
     this.#alarm.at(lease.timeoutAtMs);
     return true;
+  }
+
+  timeoutMsOf({ ownTimeoutMs }: Lease): number {
+    return ownTimeoutMs ?? this.#options.processingTimeoutMs;
+  }
+
+  pauseTimeout(lease: Lease): void {
+    if (lease.hasTimedOut) return;
+    lease.timeoutAtMs = Number.POSITIVE_INFINITY;
+    this.#options.waits.clear(lease.name);
+  }
+
+  restartTimeout(lease: Lease): void {
+    if (lease.hasTimedOut || this.#isDisposed) return;
+    lease.timeoutAtMs = this.#options.clock.monotonicMs() + this.timeoutMsOf(lease);
+    this.#alarm.at(lease.timeoutAtMs);
+  }
+
+  reportWait(lease: Lease, error: unknown): void {
+    if (error === undefined) this.#options.waits.clear(lease.name);
+    else this.#options.waits.set(lease.name, { error, ...placeOf(lease) });
+  }
+
+  reportStepFailure(job: Job, error: Error): void {
+    this.#options.onStepFailure(job, error);
+  }
+
+  reportLateHandler(lease: Lease): void {
+    this.#options.onLateHandler(lease);
   }
 
   /** Returns an unstarted job to the queue. If that fails, its lock expires. */
@@ -171,7 +202,7 @@ export class JobLeases implements LeaseOwner {
   }
 
   readonly #renewWith: Renew = (lease, report, done) => {
-    const action = { kind: "renew", isLeaving: this.#isLeaving && !lease.hasTimedOut, ...report } as const;
+    const action = { kind: "renew", isLeaving: this.isLeaving && !lease.hasTimedOut, ...report } as const;
     this.#options.acks.add(lease, action, this.#options.clock.monotonicMs(), done);
   };
 
@@ -203,7 +234,7 @@ export class JobLeases implements LeaseOwner {
 
   /** Tells the leaders that the worker is shutting down, so that its jobs lose no attempt if it is killed. */
   leave(): void {
-    this.#isLeaving = true;
+    this.isLeaving = true;
     const nowMs = this.#options.clock.monotonicMs();
     for (const lease of this.#held) if (lease.state === "running" && !lease.isLost) this.#renew(lease, nowMs);
   }
@@ -318,8 +349,8 @@ export class JobLeases implements LeaseOwner {
     }
   }
 
-  #isSlow({ startedAtMs, ownTimeoutMs }: Lease, nowMs: number): boolean {
-    return nowMs - startedAtMs > (ownTimeoutMs ?? this.#options.processingTimeoutMs) / 2;
+  #isSlow(lease: Lease, nowMs: number): boolean {
+    return lease.hasTimedOut || lease.timeoutAtMs - nowMs < this.timeoutMsOf(lease) / 2;
   }
 
   #reportSlow(lease: Lease, nowMs: number): void {
@@ -332,7 +363,7 @@ export class JobLeases implements LeaseOwner {
     lease.isRenewing = true;
     this.#options.acks.add(
       lease,
-      { kind: "renew", isLeaving: this.#isLeaving && !lease.hasTimedOut },
+      { kind: "renew", isLeaving: this.isLeaving && !lease.hasTimedOut },
       nowMs,
       (error, _lease, confirmation) => {
         lease.isRenewing = false;
@@ -348,10 +379,10 @@ export class JobLeases implements LeaseOwner {
   }
 
   #timeOut(lease: Lease, nowMs: number): void {
-    const { processingTimeoutMs, graceMs, onStuck } = this.#options;
+    const { graceMs, onStuck } = this.#options;
     const error = new ProcessingTimeoutError(
       `the unacknowledged job at ${lease.name}`,
-      lease.ownTimeoutMs ?? processingTimeoutMs,
+      this.timeoutMsOf(lease),
       this.#options.timeoutOption,
     );
     lease.timeoutAtMs = lease.hasTimedOut ? Number.POSITIVE_INFINITY : nowMs + graceMs;

@@ -34,6 +34,29 @@ export interface LeaseOwner {
   reportProgress(lease: Lease, json: EncodedProgress): void;
   reportLog(lease: Lease, message: string): void;
   reportFailure(job: Job, cause: unknown): void;
+  /** Whether the worker is shutting down. */
+  readonly isLeaving: boolean;
+  timeoutMsOf(lease: Lease): number;
+  /** Stops a running job's timeout until `restartTimeout`, since its steps have timeouts of their own. */
+  pauseTimeout(lease: Lease): void;
+  restartTimeout(lease: Lease): void;
+  /** Tells the cluster why a running job cannot go on. Undefined ends the report. */
+  reportWait(lease: Lease, error: unknown): void;
+  reportStepFailure(job: Job, error: Error): void;
+  /** Warns that a handler went on after its job was suspended. */
+  reportLateHandler(lease: Lease): void;
+}
+
+/** Stands in for a handler's result, to end its delivery with another ack than "accept". */
+export class Ending {
+  readonly action: JobAction;
+  /** What to report to `onError`, if anything. */
+  readonly error: unknown;
+
+  constructor(action: JobAction, error?: unknown) {
+    this.action = action;
+    this.error = error;
+  }
 }
 
 /**
@@ -127,7 +150,7 @@ export class Lease implements JobLock {
   batch: Batch | undefined;
   /** This job lock's index in the array of the `LeaseSet` that holds it, or -1 if none does. */
   position = -1;
-  readonly #owner: LeaseOwner;
+  readonly owner: LeaseOwner;
   #job: Job | undefined;
   #jobName: string | undefined;
   /**
@@ -142,7 +165,7 @@ export class Lease implements JobLock {
   #resolveFirstAck: ((outcome: Promise<never> | undefined) => void) | undefined;
 
   constructor(owner: LeaseOwner, grant: Grant, record: ConsumerRecord, deliveryCount: number) {
-    this.#owner = owner;
+    this.owner = owner;
     this.grant = grant;
     this.deliveryCount = deliveryCount;
     this.lockedAtMs = grant.lockedAtMs;
@@ -234,23 +257,23 @@ export class Lease implements JobLock {
   }
 
   reportProgress(json: EncodedProgress): void {
-    this.#owner.reportProgress(this, json);
+    this.owner.reportProgress(this, json);
   }
 
   reportLog(message: string): void {
-    this.#owner.reportLog(this, message);
+    this.owner.reportLog(this, message);
   }
 
   reportFailure(job: Job, cause: unknown): void {
-    if (this.state === "running") this.#owner.reportFailure(job, cause);
+    if (this.state === "running") this.owner.reportFailure(job, cause);
   }
 
   acknowledge(action: JobAction): Promise<void> {
     return new Promise((resolve, reject) => {
       if (this.#resolveFirstAck !== undefined)
-        return this.#owner.finish(this, action, (error) => (error === undefined ? resolve() : reject(error)));
+        return this.owner.finish(this, action, (error) => (error === undefined ? resolve() : reject(error)));
       this.#resolveFirstAck = resolve;
-      this.#owner.finish(this, action, Lease.#settleFirstAck);
+      this.owner.finish(this, action, Lease.#settleFirstAck);
     });
   }
 

@@ -135,6 +135,8 @@ export class QueueWorker {
   readonly blocksOtherJobs: QueueObjectWorker["blocksOtherJobs"] | undefined;
   /** Called when a job is still unacknowledged after its timeout and grace period. By default the worker fails. */
   onStuck = (_lease: Lease, error: unknown): void => this.abandon(error);
+  /** Called when an attempt at a step has failed. */
+  onStepFailure = (_job: Job, _error: Error): void => {};
   readonly #topics: readonly string[];
   readonly #memberId: string;
   readonly #backoff: Backoff;
@@ -220,6 +222,8 @@ export class QueueWorker {
       onStuck: (lease, error) => this.onStuck(lease, error),
       onBlocked,
       onFailure: (job, cause) => context.tracing.fail(job, cause),
+      onStepFailure: (job, error) => this.onStepFailure(job, error),
+      onLateHandler: (lease) => warnings.lateHandler(lease),
     });
     const { concurrency, prefetch } = this.limits;
     const buffer = new PrefetchBuffer({

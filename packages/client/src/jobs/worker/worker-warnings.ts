@@ -51,6 +51,11 @@ export class WorkerWarnings {
     );
   }
 
+  lateHandler({ name }: Lease): void {
+    const problem = `the handler of ${name} awaited something outside a step while it also had a sleep or a wait open`;
+    this.#once("late", () => `${problem}, so that code runs again; move it into job.step`);
+  }
+
   blocked({ name, grant }: Lease, blockedMs: number): void {
     const advice = "so another worker may get the job. Raise lockMs, or move the work to a worker thread";
     this.#once(

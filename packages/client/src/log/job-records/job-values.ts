@@ -46,20 +46,22 @@ export function keepsResult({ headers }: Pick<ConsumerRecord, "headers">): boole
 }
 
 export function acceptWith(value: unknown): JobAction {
-  return { kind: "accept", result: encodeResult(value) };
+  return { kind: "accept", result: encodeResult(value, "the handler") };
 }
 
 /**
  * Encodes a handler's return value as the job's result. A value that cannot be stored becomes an
  * "error" result; throwing would retry a job that has succeeded.
  */
-function encodeResult(value: unknown): JobResult | undefined {
+export function encodeResult(value: unknown, who: string): JobResult | undefined {
   if (value === undefined) return undefined;
   if (value instanceof EncodedResult) return value.stored;
   try {
-    return value instanceof Uint8Array ? resultOf("bytes", value) : resultOf("json", toJson(value, rejectLossy));
+    return value instanceof Uint8Array
+      ? resultOf("bytes", value, who)
+      : resultOf("json", toJson(value, rejectLossy), who);
   } catch (error) {
-    return noResult(`the handler's return value cannot be written as JSON: ${toFailure(error).message}`);
+    return noResult(`${who}'s return value cannot be written as JSON: ${toFailure(error).message}`);
   }
 }
 
@@ -126,9 +128,9 @@ function toJson(value: unknown, replacer?: typeof rejectLossy): Uint8Array {
 }
 
 /** The stored form of an encoded return value, or an "error" result if it exceeds `jobResultBytesMax`. */
-export function resultOf(format: "bytes" | "json", bytes: Uint8Array): JobResult {
+export function resultOf(format: "bytes" | "json", bytes: Uint8Array, who = "the handler"): JobResult {
   if (bytes.length > jobResultBytesMax)
-    return noResult(`the handler returned ${bytes.length} bytes, and the limit is ${jobResultBytesMax}`);
+    return noResult(`${who} returned ${bytes.length} bytes, and the limit is ${jobResultBytesMax}`);
   // The copy lets the handler reuse its buffer while the ack is on its way.
   return { format, bytes: format === "bytes" ? new Uint8Array(bytes) : bytes };
 }

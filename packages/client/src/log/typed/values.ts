@@ -40,6 +40,19 @@ export interface ValueFormat {
   readonly jobPart?: string;
 }
 
+/** Stands in where the application has given no schema. */
+export const anySchema: StandardSchema = {
+  "~standard": { version: 1, vendor: "varve", validate: (value) => ({ value }) },
+};
+
+/**
+ * Wraps a codec so that its `encode` and `decode` are told that the value belongs to `topic`. Job results use a
+ * different name from job data, so that a schema registry keeps their schemas apart.
+ */
+export function withTopic(codec: ValueCodec, topic: string): ValueCodec {
+  return { encode: (value) => codec.encode(value, { topic }), decode: (bytes) => codec.decode(bytes, { topic }) };
+}
+
 /** A decoded value, or why it was rejected. The value is boxed, since it may itself have a `then` property. */
 export type Decoded = { readonly value: unknown } | Rejection;
 

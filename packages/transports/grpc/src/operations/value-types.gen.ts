@@ -2551,6 +2551,19 @@ export type JobResultInput = {
   readonly bytes?: Uint8Array | undefined;
 };
 
+export type Suspension = {
+  readonly keyHash: number;
+  readonly offset: Offset;
+  readonly epoch: number;
+  readonly cause: string;
+};
+export type SuspensionInput = {
+  readonly keyHash?: number | undefined;
+  readonly offset?: number | undefined;
+  readonly epoch?: number | undefined;
+  readonly cause?: string | undefined;
+};
+
 export type Acknowledgement = {
   readonly id: PartitionId;
   readonly firstOffset: Offset;
@@ -2571,6 +2584,7 @@ export type Acknowledgement = {
   readonly durationMs: number | undefined;
   readonly leaderEpoch: number | undefined;
   readonly isInterrupted: boolean;
+  readonly suspension: Suspension | undefined;
 };
 export type AcknowledgementInput = {
   readonly id: PartitionId;
@@ -2592,6 +2606,7 @@ export type AcknowledgementInput = {
   readonly durationMs?: number | undefined;
   readonly leaderEpoch?: number | undefined;
   readonly isInterrupted?: boolean | undefined;
+  readonly suspension?: SuspensionInput | undefined;
 };
 
 export type AcknowledgeRequest = {

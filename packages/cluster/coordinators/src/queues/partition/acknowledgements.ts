@@ -316,7 +316,15 @@ export class Acknowledgements {
         const keepsKeyPlace = job.keepsKeyPlace || (index.keys.order !== undefined && job.keyHash !== 0);
         if (action.isUnstarted) index.keys.limits?.refund(job);
         else index.rules.postpone(job.offset, now.wallMs + action.delayMs);
-        return this.#retry({ ...job, deliveryCount: job.deliveryCount - 1, keepsKeyPlace }, action.delayMs, now);
+        const { suspension } = action;
+        if (suspension?.cause) {
+          this.#countFailedDeliveries(1);
+          this.#countFailure(suspension.cause, now);
+        }
+        if (suspension !== undefined) this.#noteCause(job.offset, suspension.cause);
+        // A job with steps has got past whatever ended its earlier deliveries, of which it may have many in a month.
+        const deliveries = suspension ? { deliveryCount: 0, excused: 0 } : { deliveryCount: job.deliveryCount - 1 };
+        return this.#retry({ ...job, ...deliveries, keepsKeyPlace }, action.delayMs, now);
       }
       case "return": {
         const deliveryCount = job.deliveryCount - 1;

@@ -157,7 +157,7 @@ export class Admission {
   #link({ offset, cause }: NewJob, { attempts, backoffMs, backoffMsMax, origin, flow }: RecordRules): JobRules {
     const { flows } = this.#options;
     const retry = { attempts, backoffMs, backoffMsMax };
-    if (flow === undefined) return retry;
+    if (flow === undefined) return origin === undefined ? retry : { ...retry, origin };
     const self = origin ?? offset;
     const root = self - flow.index;
     const parent = flow.parent === undefined ? undefined : root + flow.parent;

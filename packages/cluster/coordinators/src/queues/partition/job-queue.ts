@@ -447,6 +447,11 @@ export class JobQueue {
     this.#store.record({ removed: removed + jobs, removedAtMs: latestMs });
   }
 
+  /** See {@link RuleIndex.offsetOf}. */
+  offsetOf(origin: number): number {
+    return this.#index.rules.offsetOf(origin);
+  }
+
   has(offset: number): boolean {
     return this.#index.table.has(offset) || this.#store.packed.has(offset);
   }

@@ -1,6 +1,6 @@
 // Converts acknowledgements, and splits them into requests.
 
-import type { Acknowledgement, JobAction, JobReport, OffsetRange } from "@varve/api";
+import type { Acknowledgement, JobAction, JobReport, OffsetRange, Suspension } from "@varve/api";
 import { acknowledgementsMax, deadLetterCauseLengthMax, deadLetterStackLengthMax } from "@varve/model";
 import { type contract, jobActions } from "@varve/proto";
 import { atLeast, invalidRequest } from "../../admin/values.ts";
@@ -54,6 +54,7 @@ function toAction({
   mayRelock,
   isInOrder,
   isInterrupted,
+  suspension,
 }: values.Acknowledgement): JobAction {
   switch (action) {
     case jobActions.JOB_ACTION_ACCEPT:
@@ -77,7 +78,12 @@ function toAction({
     case jobActions.JOB_ACTION_RETURN:
       return { kind: "return", ...(isUnstarted && { isUnstarted }) };
     case jobActions.JOB_ACTION_POSTPONE:
-      return { kind: "postpone", delayMs: atLeast(0, delayMs ?? 0, "delay_ms"), ...(isUnstarted && { isUnstarted }) };
+      return {
+        kind: "postpone",
+        delayMs: atLeast(0, delayMs ?? 0, "delay_ms"),
+        ...(isUnstarted && { isUnstarted }),
+        ...(suspension && { suspension: withShortCause(suspension) }),
+      };
     default:
       throw invalidRequest(`${action} is not a job action`);
   }
@@ -119,11 +125,16 @@ export function fromAcknowledgement({
     mayRelock: (action.kind === "renew" && action.mayRelock) || undefined,
     isInOrder: (action.kind === "accept" && action.isInOrder) || undefined,
     isInterrupted: (action.kind === "release" && action.isInterrupted) || undefined,
+    suspension: action.kind === "postpone" && action.suspension ? withShortCause(action.suspension) : undefined,
     progress: action.progress,
     result: action.result,
     log: action.log,
     durationMs: action.durationMs,
   };
+}
+
+function withShortCause(suspension: Suspension): Suspension {
+  return { ...suspension, cause: shortened(suspension.cause, undefined).cause };
 }
 
 const noFailure = { cause: undefined, stack: undefined };

@@ -1,0 +1,369 @@
+// Runs one delivery of a handler that has steps, until the handler ends or can only wait.
+// docs/decisions/0077-durable-steps.md has the reasons for its rules.
+
+import { jobDelayMsMax, jobStepsMax, queueHeaders, toFailure } from "@varve/model";
+import { onAbort, turn } from "@varve/runtime";
+import { failureOf, type Job } from "../../log/job-records/job.ts";
+import { expiryOf, textOf } from "../../log/job-records/job-fields.ts";
+import { Ending } from "../worker/lease.ts";
+import { attemptStep } from "./step-attempt.ts";
+import { type StepRequest, sleepRequest, stepRequest, type WaitRequest, waitRequest } from "./step-calls.ts";
+import { StepDelivery, type StepHost } from "./step-delivery.ts";
+import { keyOf, type NewEntry, outcomeOf, type StepState } from "./step-history.ts";
+import { type JobSteps, StepError, StepUseError } from "./step-types.ts";
+import { nextWaitEntries } from "./step-waits.ts";
+
+/** A call of the handler that has not got its outcome yet. */
+interface Call extends PromiseWithResolvers<unknown> {
+  readonly request: StepRequest | WaitRequest;
+  readonly key: string;
+  /** As in `StepId`. */
+  readonly after: number;
+  isRunning: boolean;
+  /** The end of an attempt, until it is stored. */
+  attempted: NewEntry | undefined;
+}
+
+/** How long a step runs before its worker also watches for the events that the job waits for. */
+const followAfterMs = 20;
+/** A suspension that may have interrupted the handler is checked by another delivery after this long. */
+const recheckMs = 60_000;
+const lingerMsMin = 100;
+const causesMax = 8;
+
+/**
+ * The handler runs from its start in each delivery. One loop serves its calls, and in each round does the first of
+ * these that it can: pass on the oldest stored outcome, start steps, store entries, wait for a running step, or
+ * suspend the job.
+ *
+ * Invariant: the handler gets only stored outcomes, in the order of the log. So each delivery takes the same path.
+ * Anything else that ends a delivery leaves the handler's promises pending, so that no `catch` can act on it.
+ */
+export class StepRun implements JobSteps {
+  readonly #host: StepHost;
+  readonly #job: Job;
+  readonly #ended = Promise.withResolvers<unknown>();
+  /** Undefined until the handler's first call, so that a job without steps reads no log. */
+  #delivery: StepDelivery | undefined;
+  readonly #called = new Set<string>();
+  readonly #open = new Set<Call>();
+  #running = 0;
+  /** The order of the last outcome that the handler has got. */
+  #after = -1;
+  /** How the handler has ended, or what has stopped it. No call starts after that. */
+  #exit: { readonly value: unknown } | { readonly error: unknown } | undefined;
+  #isHalted = false;
+  /** The handler's last call, or the last outcome that it has got, and the monotonic time of that. */
+  #last: { readonly what: "call" | "outcome"; readonly atMs: number } | undefined;
+  #hasStored = false;
+  /** The message of the last failed attempt that is to be retried. */
+  #cause: string | undefined;
+  #isSuspended = false;
+  #hasChanged = false;
+  #wake: (() => void) | undefined;
+
+  constructor(host: StepHost, job: Job) {
+    this.#host = host;
+    this.#job = job;
+  }
+
+  /** Calls the handler. @returns its result, or an `Ending` if the job is to be suspended or dead-lettered. */
+  async run(handler: () => unknown): Promise<unknown> {
+    const early = textOf(this.#job, queueHeaders.deliverAt) && (await this.#ifWokenEarly());
+    if (early) return early;
+    (async () => handler())().then(
+      (value) => this.#end({ value }),
+      (error: unknown) => this.#end({ error }),
+    );
+    return this.#ended.promise;
+  }
+
+  readonly step: JobSteps["step"] = (name, run, options) => this.#call(() => stepRequest(name, run, options));
+  readonly sleep: JobSteps["sleep"] = (name, durationMs) => this.#call(() => sleepRequest(name, durationMs));
+  readonly waitFor: JobSteps["waitFor"] = (event, options) =>
+    this.#call(() => waitRequest(this.#host.formats, event, options));
+
+  /** An event also ends the delay that a job was added with. The job then waits out the rest. */
+  async #ifWokenEarly(): Promise<Ending | undefined> {
+    const delivery = new StepDelivery(this.#host, this.#job);
+    const leftMs = () => Number(textOf(this.#job, queueHeaders.deliverAt)) - delivery.nowMs();
+    if (!(leftMs() > 0)) return undefined;
+    await delivery.log.open(delivery.nowMs());
+    const { steps, events } = delivery.log.history;
+    if (steps.size > 0 || events.size === 0) return undefined;
+    return new Ending({ kind: "postpone", delayMs: Math.max(0, leftMs()), isUnstarted: true });
+  }
+
+  #call(check: () => Call["request"]): Promise<unknown> {
+    const resolvers = Promise.withResolvers<unknown>();
+    // A handler may await its calls one after another. `onError` gets each failed attempt anyway.
+    resolvers.promise.catch(() => {});
+    this.#noteActivity("call");
+    if (this.#exit !== undefined || this.#isSuspended) return resolvers.promise;
+    try {
+      const request = check();
+      const key = keyOf(request);
+      this.#checkIsNew(request, key);
+      this.#called.add(key);
+      this.#open.add({ ...resolvers, request, key, after: this.#after, isRunning: false, attempted: undefined });
+    } catch (error) {
+      this.#halt(error instanceof StepUseError ? error : new StepUseError(toFailure(error).message));
+    }
+    if (this.#delivery === undefined) {
+      this.#delivery = new StepDelivery(this.#host, this.#job);
+      this.#serve(this.#delivery).then(this.#ended.resolve, this.#ended.reject);
+    }
+    return resolvers.promise;
+  }
+
+  #checkIsNew(request: Call["request"], key: string): void {
+    const name = JSON.stringify(request.name);
+    if (this.#called.has(key)) {
+      const remedy = request.kind === "wait" ? "give each its own with the option name" : "in a loop, add the index";
+      throw new StepUseError(`the job has two ${request.kind}s named ${name}; ${remedy}`);
+    }
+    if (request.kind !== "wait") return;
+    for (const { request: other } of this.#open) {
+      if (other.kind !== "wait" || other.event !== request.event) continue;
+      const problem = `wait ${name} began while wait ${JSON.stringify(other.name)} was still waiting for the same event`;
+      throw new StepUseError(
+        `${problem}; give that one a timeoutMs in place of a race, or keep its promise and reuse it`,
+      );
+    }
+  }
+
+  #end(exit: { readonly value: unknown } | { readonly error: unknown }): void {
+    this.#noteActivity("call");
+    this.#exit ??= exit;
+    if (this.#delivery !== undefined) return;
+    if ("value" in exit) this.#ended.resolve(exit.value);
+    else this.#ended.reject(exit.error);
+  }
+
+  #halt(error: unknown): void {
+    if (!this.#isHalted) this.#exit = { error };
+    this.#isHalted = true;
+    this.#changed();
+  }
+
+  /**
+   * A handler that goes on after its suspension was awaiting something other than a step. This wakes its job, whose
+   * later deliveries then wait that long before they suspend it.
+   */
+  #noteActivity(what: "call" | "outcome"): void {
+    const { context } = this.#host.keys;
+    const atMs = context.ports.clock.monotonicMs();
+    if (this.#isSuspended && this.#exit === undefined) {
+      this.#exit = { value: undefined };
+      const { log, lease } = this.#delivery!;
+      lease.owner.reportLateHandler(lease);
+      const lateMs = Math.ceil(atMs - this.#last!.atMs);
+      log.wake({ type: "late", lateMs, atMs: this.#delivery!.nowMs() }).catch(() => {});
+    }
+    this.#last = { what, atMs };
+    this.#changed();
+  }
+
+  #changed(): void {
+    this.#hasChanged = true;
+    this.#wake?.();
+  }
+
+  async #serve(delivery: StepDelivery): Promise<unknown> {
+    const { job, lease, log } = delivery;
+    const stopListening = onAbort(job.signal, () => this.#changed());
+    try {
+      lease.owner.pauseTimeout(lease);
+      if (expiryOf(job) !== undefined || (textOf(job, queueHeaders.deduplicationMode) ?? "drop") !== "drop")
+        throw new StepUseError("a job with steps can neither expire nor be replaced, since it would end half-way");
+      await log.open(delivery.nowMs());
+      const suspension = await this.#loop(delivery);
+      if (suspension !== undefined) return suspension;
+    } catch (error) {
+      this.#halt(error);
+      while (this.#running > 0) await this.#nextChange(delivery);
+    } finally {
+      stopListening();
+    }
+    // The handler has acknowledged the job itself.
+    this.#exit ??= { value: undefined };
+    if ("value" in this.#exit) return this.#exit.value;
+    const { error } = this.#exit;
+    if (!isFinal(error)) throw error;
+    delivery.context.tracing.fail(job, error);
+    return new Ending({ kind: "reject", ...failureOf(error) }, error);
+  }
+
+  /** @returns the job's suspension, or undefined once the handler and its running steps have ended. */
+  async #loop(delivery: StepDelivery): Promise<Ending | undefined> {
+    const { job, lease, context } = delivery;
+    const { clock } = context.ports;
+    for (;;) {
+      this.#hasChanged = false;
+      job.signal.throwIfAborted();
+      if (lease.state !== "running") this.#exit ??= await this.#handlerOrNothing(delivery);
+      if (this.#exit === undefined && (await this.#passOn(delivery))) continue;
+      const dueMs = this.#startSteps(delivery);
+      if ((await this.#store(delivery)) || this.#hasChanged) continue;
+      const lingerMs = delivery.log.history.late === undefined ? 0 : 2 * delivery.log.history.late.lateMs + lingerMsMin;
+      const lingersMs = this.#last!.atMs + lingerMs - clock.monotonicMs();
+      if (this.#running > 0)
+        await this.#nextChange(delivery, lease.owner.isLeaving ? undefined : dueMs - delivery.nowMs());
+      else if (this.#exit !== undefined) return undefined;
+      else if (this.#open.size === 0) await this.#awaitHandler(delivery);
+      else if (lingersMs > 0) await this.#nextChange(delivery, lingersMs);
+      else return this.#suspend(delivery, dueMs);
+    }
+  }
+
+  /** After `job.postpone` or the like, no call may go on. A handler without open calls still gets to return. */
+  async #handlerOrNothing(delivery: StepDelivery): Promise<{ value: unknown } | { error: unknown }> {
+    if (this.#open.size === 0) await this.#awaitHandler(delivery);
+    this.#isHalted = true;
+    return this.#exit ?? { value: undefined };
+  }
+
+  /** The job's own timeout applies only to the code between steps. */
+  async #awaitHandler(delivery: StepDelivery): Promise<void> {
+    const { lease } = delivery;
+    lease.owner.restartTimeout(lease);
+    await this.#nextChange(delivery);
+    lease.owner.pauseTimeout(lease);
+  }
+
+  /** Gives the handler the oldest outcome that it waits for, and lets it react. @returns false if there is none. */
+  async #passOn({ log: { history }, formats, context }: StepDelivery): Promise<boolean> {
+    let next: { readonly call: Call; readonly state: StepState; readonly order: number } | undefined;
+    for (const call of this.#open) {
+      const state = history.steps.get(call.key);
+      const order = outcomeOf(state)?.order;
+      if (order !== undefined && order < (next?.order ?? Infinity)) next = { call, state: state!, order };
+    }
+    if (next === undefined) return false;
+    const { call, state, order } = next;
+    const { request } = call;
+    const outcome = state.last!;
+    const event = history.takenBy(state);
+    let value: unknown;
+    if (outcome.type === "result")
+      value = await formats.decodeResult(request.name, (request as StepRequest).result, outcome);
+    else if (event !== undefined) value = await formats.decodeEvent(event);
+    if (this.#exit !== undefined) return true;
+    this.#open.delete(call);
+    this.#after = Math.max(this.#after, order);
+    this.#noteActivity("outcome");
+    if (outcome.type !== "failure") call.resolve(value);
+    else {
+      const isKept = order < (history.redriven?.order ?? -1);
+      const remark = isKept ? " (a redrive does not repeat it, since later steps have run)" : "";
+      call.reject(new StepError(request.name, outcome.attempt, outcome.error, remark));
+    }
+    await turn(context.ports.clock);
+    return true;
+  }
+
+  /** Starts the attempts that are due. @returns the Unix time at which the next call is due; Infinity if none is. */
+  #startSteps(delivery: StepDelivery): number {
+    const { steps } = delivery.log.history;
+    const nowMs = delivery.nowMs();
+    let count = steps.size;
+    for (const { key } of this.#open) if (!steps.has(key)) count += 1;
+    if (count > jobStepsMax && !this.#isHalted)
+      this.#halt(
+        new StepUseError(`a job may have ${jobStepsMax} steps, sleeps and waits; let it add a job that goes on`),
+      );
+    let nextMs = Number.POSITIVE_INFINITY;
+    for (const call of this.#open) {
+      const { request, isRunning, attempted } = call;
+      const state = steps.get(call.key);
+      if (this.#isHalted || isRunning || attempted !== undefined || outcomeOf(state) !== undefined) continue;
+      const failure = state?.last?.type === "failure" ? state.last : undefined;
+      // A step that the handler has called runs once even if the handler does not wait for it.
+      if (this.#exit !== undefined && (request.kind !== "step" || failure !== undefined)) continue;
+      const dueMs = request.kind === "step" ? (failure?.retryAtMs ?? nowMs) : (state?.waiting?.untilMs ?? Infinity);
+      // A closing worker leaves the next step to another.
+      if (request.kind !== "step" || dueMs > nowMs || (delivery.lease.owner.isLeaving && this.#exit === undefined))
+        nextMs = Math.min(nextMs, dueMs);
+      else void this.#attempt(delivery, call, request, (failure?.attempt ?? 0) + 1);
+    }
+    return nextMs;
+  }
+
+  async #attempt(delivery: StepDelivery, call: Call, request: StepRequest, attempt: number): Promise<void> {
+    call.isRunning = true;
+    this.#running += 1;
+    try {
+      call.attempted = await attemptStep(delivery, request, attempt, call.after);
+    } catch (error) {
+      this.#halt(error);
+    }
+    call.isRunning = false;
+    this.#running -= 1;
+    this.#changed();
+  }
+
+  /** Tries to store what has happened. @returns false if there is nothing to store. */
+  async #store(delivery: StepDelivery): Promise<boolean> {
+    const { log, lease } = delivery;
+    const attempted: Call[] = [];
+    const waits: (Call & { readonly request: WaitRequest })[] = [];
+    for (const call of this.#open) {
+      // Another worker has been first, and its outcome counts.
+      if (outcomeOf(log.history.steps.get(call.key)) !== undefined || lease.state !== "running")
+        call.attempted = undefined;
+      else if (call.attempted !== undefined) attempted.push(call);
+      else if (call.request.kind !== "step" && this.#exit === undefined) waits.push(call as (typeof waits)[number]);
+    }
+    const entries = attempted.map((call) => call.attempted!);
+    if (waits.length > 0) entries.push(...(await nextWaitEntries(delivery, waits)));
+    if (entries.length === 0) return false;
+    const count = await log.append(entries);
+    this.#hasStored ||= count > 0;
+    for (const call of attempted.slice(0, count)) {
+      const entry = call.attempted!;
+      if (entry.type === "failure") this.#cause = `step ${JSON.stringify(entry.name)}: ${entry.error.message}`;
+      call.attempted = undefined;
+    }
+    return true;
+  }
+
+  /** Waits until the handler, a step or the job's signal has news, an awaited event may have come, or the time is up. */
+  async #nextChange({ context, log }: StepDelivery, timeoutMs = Number.POSITIVE_INFINITY): Promise<void> {
+    const { clock } = context.ports;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    let poll: { readonly stop: AbortController; readonly ended: Promise<void> } | undefined;
+    const follow = () => {
+      const stop = new AbortController();
+      // After a failed poll, the next append finds the event.
+      poll = { stop, ended: log.follow(stop.signal).then(resolve, () => {}) };
+    };
+    const awaitsEvent = this.#exit === undefined && [...this.#open].some(({ request }) => request.kind === "wait");
+    const timers = [
+      awaitsEvent ? clock.setTimer(followAfterMs, follow) : undefined,
+      timeoutMs < Infinity ? clock.setTimer(Math.min(Math.max(0, timeoutMs), recheckMs), resolve) : undefined,
+    ];
+    this.#wake = resolve;
+    await promise;
+    this.#wake = undefined;
+    for (const timer of timers) timer?.cancel();
+    poll?.stop.abort();
+    await poll?.ended;
+  }
+
+  #suspend(delivery: StepDelivery, dueMs: number): Ending {
+    this.#isSuspended = true;
+    // A handler that has got an outcome and made no call since may be busy, and its worker may die before it says so.
+    const mayBeBusy = this.#last!.what === "outcome" && this.#hasStored;
+    const leftMs = dueMs - delivery.nowMs();
+    // The leader's time arrives rounded up.
+    const delayMs = Math.min(leftMs > 0 ? leftMs + 1 : 0, mayBeBusy ? recheckMs : jobDelayMsMax);
+    return new Ending({ kind: "postpone", delayMs, suspension: { ...delivery.log.version, cause: this.#cause ?? "" } });
+  }
+}
+
+/** Whether each further delivery would fail in the same way. */
+function isFinal(thrown: unknown): boolean {
+  for (let error = thrown, depth = 0; error instanceof Error && depth < causesMax; error = error.cause, depth += 1)
+    if (error instanceof StepError || error instanceof StepUseError) return true;
+  return false;
+}

@@ -1,0 +1,57 @@
+// Decides when a job's sleeps and waits begin and end. A worker may come long after both an event and its deadline.
+
+import { InvalidValueError } from "../../log/typed/errors.ts";
+import type { WaitRequest } from "./step-calls.ts";
+import type { StepDelivery } from "./step-delivery.ts";
+import { type EntryOf, keyOf, type NewEntry } from "./step-history.ts";
+
+interface OpenWait {
+  readonly request: WaitRequest;
+  readonly after: number;
+}
+
+/**
+ * Returns the entries that begin new waits, and the one that ends the wait which was due first. The handler then
+ * reacts to that before the next is chosen, as it would have in time.
+ * @throws {InvalidValueError} if that wait has only events that fail their schema.
+ */
+export async function nextWaitEntries(delivery: StepDelivery, waits: readonly OpenWait[]): Promise<NewEntry[]> {
+  const { history } = delivery.log;
+  const nowMs = delivery.nowMs();
+  const entries: NewEntry[] = [];
+  let first:
+    | { readonly wait: OpenWait; readonly dueMs: number; readonly events: readonly EntryOf<"event">[] }
+    | undefined;
+  for (const wait of waits) {
+    const { kind, name, event, durationMs } = wait.request;
+    const stored = history.steps.get(keyOf(wait.request))?.waiting;
+    const untilMs = stored === undefined ? (durationMs === undefined ? undefined : nowMs + durationMs) : stored.untilMs;
+    if (stored === undefined)
+      entries.push({ type: "waiting", kind, name, after: wait.after, event, untilMs, atMs: nowMs });
+    const pending = event === undefined ? [] : history.pendingEvents(stored?.event ?? event);
+    // The sender's clock counts only if nothing else shows when the event was there.
+    const sentMs =
+      pending[0] && Math.min(pending[0].atMs, nowMs, pending[0].order < (stored?.order ?? -1) ? stored!.atMs : nowMs);
+    const deadlineMs = untilMs ?? Number.POSITIVE_INFINITY;
+    const isInTime = sentMs !== undefined && sentMs <= deadlineMs;
+    const dueMs = isInTime ? sentMs : deadlineMs;
+    if (dueMs <= nowMs && dueMs < (first?.dueMs ?? Infinity)) first = { wait, dueMs, events: isInTime ? pending : [] };
+  }
+  if (first === undefined) return entries;
+  const { request, after } = first.wait;
+  const taken = await firstValid(delivery, first.events);
+  return [...entries, { type: "over", kind: request.kind, name: request.name, after, taken, atMs: nowMs }];
+}
+
+/** A valid event takes the place of the invalid ones before it, so that a sender can correct its mistake. */
+async function firstValid({ formats }: StepDelivery, events: readonly EntryOf<"event">[]): Promise<number | undefined> {
+  for (const event of events) {
+    try {
+      await formats.decodeEvent(event);
+      return event.order;
+    } catch (error) {
+      if (!(error instanceof InvalidValueError) || event === events.at(-1)) throw error;
+    }
+  }
+  return undefined;
+}
