@@ -41,6 +41,7 @@ const guideChapters: readonly Chapter[] = [
     holds: /jobs\/(admin|listing|dead-)|api\/.*queue/,
   },
   { name: "jobs", title: "Job handles and requests", guide: "jobs.md", holds: /jobs\/(handles|request-reply)/ },
+  { name: "steps", title: "Durable steps", guide: "steps.md", holds: /jobs\/steps\// },
   { name: "schedules", title: "Schedules", guide: "schedules.md", holds: /schedule/ },
   { name: "transactions", title: "Transactions", guide: "transactions.md", holds: /transaction|pipeline/ },
   { name: "keys", title: "A log per key", guide: "keys.md", holds: /log\/keys\// },

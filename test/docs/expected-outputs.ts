@@ -89,6 +89,7 @@ export const expectedOutputs: Readonly<Record<string, Readonly<Record<string, Ou
     },
     "revenue.test.ts": { lines: expect.arrayContaining([expect.stringMatching(/^(✔|ok 1 -) a minute closes/)]) },
   },
+  "docs/steps.md": { "page.ts": { lines: ["shipped with DHL", "charge done", "reserve done", "shipped done"] } },
   "docs/keys.md": { "page.ts": { lines: ["booked,declined", "30", "100 string"] } },
   "docs/transactions.md": { "page.ts": { lines: ["committed", "alert grace"] } },
   "docs/typed-topics.md": { "page.ts": { lines: ["9 EUR", "InvalidRecordError", "300", "plain text"] } },

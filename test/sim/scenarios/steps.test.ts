@@ -71,6 +71,14 @@ test("events before their waits are kept, and each wait takes the next", async (
   expect(await world.run(job.result())).toEqual(["one", "two", null]);
 });
 
+test("an event without data is not mistaken for a timeout", async () => {
+  await using world = await stepWorld();
+  world.work(async (job) => ((await job.waitFor("approved", { timeoutMs: day })) ? "approved" : "timed out"));
+  const job = await world.add("a");
+  await world.run(job.notify("approved"));
+  expect(await world.run(job.result())).toBe("approved");
+});
+
 test("an event wakes its job ahead of a backlog, which has no steps in its count", async () => {
   await using world = await stepWorld();
   const { queue, run, pass, step } = world;

@@ -31,7 +31,7 @@ export const featureLevels = {
   transactionReservations: 9,
   /** A queue's reservation covers jobs that keep their result or have retry options. */
   reservedNamedJobs: 9,
-  /** The topic setting `key.index`. */
+  /** The topic settings `key.index` and `job.steps`. */
   keyIndex: 9,
 } as const;
 

@@ -86,7 +86,9 @@ export class StepFormats {
   }
 
   /** @throws {InvalidValueError} */
-  decodeEvent({ name, value }: EntryOf<"event">): Promise<unknown> {
+  async decodeEvent({ name, value }: EntryOf<"event">): Promise<unknown> {
+    // A handler would take null for a timeout.
+    if (!value && this.#events === undefined) return true;
     return this.#decode(this.#eventFormat(name), value);
   }
 
