@@ -262,6 +262,8 @@ export interface RecordLimits {
   readonly expiresByDefault: boolean;
   /** Whether the topic has `key.index`, so that each key must be in the partition of its hash. */
   readonly hasKeyIndex: boolean;
+  /** Whether the topic has `job.steps`, so that it also holds the steps and events of its jobs. */
+  readonly hasSteps: boolean;
 }
 
 export type TopicReference = { readonly name: string } | { readonly topicId: TopicId };

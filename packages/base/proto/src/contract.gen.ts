@@ -180,6 +180,7 @@ export interface RecordLimitsInput {
   timestampMsMax?: number | undefined;
   expiresByDefault?: boolean | undefined;
   hasKeyIndex?: boolean | undefined;
+  hasSteps?: boolean | undefined;
 }
 export interface RecordLimits {
   batchBytesMax: number;
@@ -189,6 +190,7 @@ export interface RecordLimits {
   timestampMsMax: number;
   expiresByDefault: boolean;
   hasKeyIndex: boolean;
+  hasSteps: boolean;
 }
 
 export interface DescribeTopicsResponseInput {

@@ -75,6 +75,7 @@ export const RecordLimits: Table = () => ({ name: "RecordLimits", fields: [
   { number: 5, name: "timestampMsMax", type: "double" },
   { number: 6, name: "expiresByDefault", type: "bool" },
   { number: 7, name: "hasKeyIndex", type: "bool" },
+  { number: 8, name: "hasSteps", type: "bool" },
 ] });
 export const DescribeTopicsResponse: Table = () => ({ name: "DescribeTopicsResponse", fields: [
   { number: 1, name: "topics", type: TopicDescription, label: "repeated" },

@@ -96,6 +96,7 @@ function recordLimitsOf({ config, configTexts }: TopicImage, clock: BrokerContex
     timestampMsMin: isChecked ? clock.wallMs() - config["message.timestamp.before.max.ms"] : -Infinity,
     timestampMsMax: isChecked ? clock.wallMs() + config["message.timestamp.after.max.ms"] : Infinity,
     hasKeyIndex: config["key.index"],
+    hasSteps: config["job.steps"],
     expiresByDefault:
       config["cleanup.policy"].includes("delete") && config["retention.ms"] >= 0 && !configTexts.has("retention.ms"),
   };

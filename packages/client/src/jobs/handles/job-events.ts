@@ -61,7 +61,7 @@ export async function stepsOfJob(job: SteppedJob, signal: AbortSignal | undefine
   const { lookups, group, events } = job;
   const status = await job.status(signal);
   const topic = status.position && (await lookups.context.metadata.resolveFresh(status.position.topic, signal));
-  const record = topic?.recordLimits?.hasKeyIndex ? await recordOf(job, status, signal) : undefined;
+  const record = topic?.recordLimits?.hasSteps ? await recordOf(job, status, signal) : undefined;
   return record === undefined ? [] : listSteps(lookups.keys, record, events?.formats ?? new StepFormats(group), signal);
 }
 
@@ -89,12 +89,10 @@ export function untypedEvents(
       if (options?.tx !== undefined)
         throw new ClusterError("INVALID_CONFIG", "a transaction notifies through varve.queue(…).job(id)");
       const record = await encode();
-      const isIndexed = (topic: { recordLimits?: { hasKeyIndex?: boolean } | undefined }) =>
-        topic.recordLimits?.hasKeyIndex;
       const { metadata } = context;
       if (
-        !isIndexed(await metadata.resolve(group, options.signal)) &&
-        !isIndexed(await metadata.resolveFresh(group, options.signal))
+        !(await metadata.resolve(group, options.signal)).recordLimits?.hasSteps &&
+        !(await metadata.resolveFresh(group, options.signal)).recordLimits?.hasSteps
       )
         throw new ClusterError("INVALID_CONFIG", `queue ${group} has no steps, so its jobs take no events`);
       await send(record, { signal: options.signal });

@@ -201,12 +201,7 @@ export class Declaration {
     const { brokers, metadata } = this.#context;
     const topicName = this.#name;
     const what = `turning on the steps of queue ${topicName}`;
-    const entries = await brokers
-      .lookUp(what, ({ admin }, within) => admin.describeConfigs(topicName, within), signal)
-      .catch(ifDenied);
-    const isOn = entries?.some(({ key, value }) => key === "job.steps" && value === "true");
-    // A user who may not see the settings can still see the index.
-    if (isOn ?? (await metadata.resolveFresh(topicName, signal)).recordLimits?.hasKeyIndex) return;
+    if ((await metadata.resolveFresh(topicName, signal)).recordLimits?.hasSteps) return;
     const change = { topicName, set: new Map([["job.steps", "true"]]), unset: [], validateOnly: false };
     await brokers
       .change(what, ({ admin }, within) => admin.alterConfigs(change, within), signal)

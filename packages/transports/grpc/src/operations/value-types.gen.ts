@@ -390,6 +390,7 @@ export type RecordLimits = {
   readonly timestampMsMax: number;
   readonly expiresByDefault: boolean;
   readonly hasKeyIndex: boolean;
+  readonly hasSteps: boolean;
 };
 export type RecordLimitsInput = {
   readonly batchBytesMax?: number | undefined;
@@ -399,6 +400,7 @@ export type RecordLimitsInput = {
   readonly timestampMsMax?: number | undefined;
   readonly expiresByDefault?: boolean | undefined;
   readonly hasKeyIndex?: boolean | undefined;
+  readonly hasSteps?: boolean | undefined;
 };
 
 export type DescribeTopicsResponse = {
