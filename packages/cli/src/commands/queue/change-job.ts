@@ -4,6 +4,7 @@ import type { JobChange, JobDetails } from "@varve/client";
 import { withCluster } from "../../connecting/connection.ts";
 import type { Invocation } from "../../definition/command.ts";
 import { exitCodes } from "../../failures/exit-codes.ts";
+import { CommandError } from "../../failures/failure.ts";
 import type { changeFlags } from "../group/flags.ts";
 import { exitOfPlan, isApproved } from "../plan.ts";
 import { findJob, type JobFlags, jobNameOf, jobRefOf } from "./job-ref.ts";
@@ -30,12 +31,23 @@ const advice: Readonly<Record<Action, Partial<Record<Outcome, string>>>> = {
 export async function changeJob(
   invocation: Invocation<ChangeJobFlags>,
   action: Action,
-  force = false,
+  { force = false, restart = false }: { readonly force?: boolean; readonly restart?: boolean } = {},
 ): Promise<number> {
   const { args, flags, output, say, signal } = invocation;
   const details = await findJob(invocation);
+  if (restart && details.job?.state === "delayed") {
+    const help = "Without --restart, it is due now and keeps its steps.";
+    throw new CommandError("conditionNotMet", `${jobNameOf(invocation)} is delayed, and only a dead letter restarts`, {
+      help,
+    });
+  }
   const dryRun = !isApproved(flags);
-  const options = { deadLetterTopic: flags["dead-letter-topic"], signal, ...(force && { force }) };
+  const options = {
+    deadLetterTopic: flags["dead-letter-topic"],
+    signal,
+    ...(force && { force }),
+    ...(restart && { restart }),
+  };
   const { changed, outcome } = dryRun
     ? planOf(details, action, force)
     : await withCluster(invocation, (varve) => varve.job(args[0]!, jobRefOf(invocation))[action](options));

@@ -106,6 +106,13 @@ export const cancelFlags = {
   force: { kind: "switch", about: "Also cancel a running job; its worker loses the lock" },
 } as const;
 
+export const restartFlags = {
+  restart: {
+    kind: "switch",
+    about: "Run all steps of a dead letter's job again, instead of continuing at the failed one",
+  },
+} as const;
+
 export const emptyFlags = {
   force: { kind: "switch", about: "Also a queue of `work`, whose topics then lose the records for every reader" },
 } as const;

@@ -5,5 +5,5 @@ import { type ChangeJobFlags, changeJob } from "./change-job.ts";
 import type { cancelFlags } from "./flags.ts";
 
 export function run(invocation: Invocation<ChangeJobFlags & typeof cancelFlags>): Promise<number> {
-  return changeJob(invocation, "cancel", invocation.flags.force);
+  return changeJob(invocation, "cancel", { force: invocation.flags.force });
 }

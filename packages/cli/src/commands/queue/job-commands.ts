@@ -3,7 +3,7 @@
 import { type Command, command } from "../../definition/command.ts";
 import { changeFlags } from "../group/flags.ts";
 import { group, flags as queueFlags, shared } from "./commands.ts";
-import { cancelFlags, deadLetterFlags, positionFlags } from "./flags.ts";
+import { cancelFlags, deadLetterFlags, positionFlags, restartFlags } from "./flags.ts";
 
 const flags = { ...queueFlags, ...positionFlags, ...deadLetterFlags };
 const job = [group, { usage: "[id]", about: "The job's id; without one, give --at" }];
@@ -12,7 +12,7 @@ export const jobCommands: readonly Command[] = [
   command({
     path: "job describe",
     alias: "desc",
-    about: "Show a job's state, progress, log and result, or its error and stack",
+    about: "Show a job's state, steps, progress, log and result, or its error and stack",
     arguments: job,
     flags,
     shared,
@@ -29,6 +29,19 @@ export const jobCommands: readonly Command[] = [
     load: () => import("./job-flow.ts"),
   }),
   command({
+    path: "job notify",
+    about: "Send an event to a job with steps",
+    arguments: [
+      ...job,
+      { usage: "[event]", about: "The event's name, which is required" },
+      { usage: "[data]", about: "The event's data, as JSON; null by default" },
+    ],
+    flags: { ...queueFlags, ...positionFlags },
+    shared,
+    example: "job notify shop order-42 approved true",
+    load: () => import("./job-notify.ts"),
+  }),
+  command({
     path: "job cancel",
     about: "End an unfinished job without running it",
     arguments: job,
@@ -41,7 +54,7 @@ export const jobCommands: readonly Command[] = [
     path: "job retry",
     about: "Make a delayed job due now, or redrive its dead letter",
     arguments: job,
-    flags: { ...flags, ...changeFlags },
+    flags: { ...flags, ...restartFlags, ...changeFlags },
     shared,
     example: "job retry mailer welcome-ada --yes",
     load: () => import("./job-retry.ts"),

@@ -1,30 +1,38 @@
-// `varve job desc`: shows one job's state, its progress, log and result or its error, and its record.
+// `varve job desc`: shows one job's state, its steps, progress, log and result or its error, and its record.
 
 import { Buffer } from "node:buffer";
-import type { JobDetails } from "@varve/client";
+import type { JobDetails, JobStep } from "@varve/client";
 import type { Invocation } from "../../definition/command.ts";
 import { age } from "../../terminal/age.ts";
-import { printable } from "../../terminal/table.ts";
+import { cell, counted, printable, table } from "../../terminal/table.ts";
 import { findJob, type JobFlags, jobNameOf } from "./job-ref.ts";
 import { jsonOf } from "./queue-peek.ts";
 
 const valueLengthMax = 2_000;
+const stepValueLengthMax = 200;
 
 export async function run(invocation: Invocation<JobFlags>): Promise<number> {
   const { flags, output } = invocation;
-  const details = await findJob(invocation);
-  const { job, result: given } = details;
-  const result = given instanceof Uint8Array ? { b64: Buffer.from(given).toString("base64") } : given;
+  const details = await findJob(invocation, { steps: true });
+  const { job } = details;
+  const result = jsonValueOf(details.result);
+  const steps = details.steps?.map((step) => ({ ...step, result: jsonValueOf(step.result) }));
   if (flags.format === "json") {
-    output.json({ ...details, result, job: job && jsonOf(job) });
+    output.json({ ...details, result, steps, job: job && jsonOf(job) });
     return 0;
   }
   output.print(`${jobNameOf(invocation)}: ${stateOf(details)}`);
   for (const [name, value] of Object.entries(factsOf({ ...details, result })))
     if (value !== undefined) output.print(`  ${name.padEnd(14)}${printable(clipped(String(value)))}`);
+  if (steps !== undefined)
+    output.print(`\n${table(["STEP", "KIND", "STATE", "STARTED", "TOOK", "DETAILS"], steps.map(rowOf))}`);
   if (details.log !== undefined) output.print(`\n${details.log.map(printable).join("\n")}`);
   if (job?.stack !== undefined) output.print(`\n${job.stack.split("\n").map(printable).join("\n")}`);
   return 0;
+}
+
+function jsonValueOf(value: unknown): unknown {
+  return value instanceof Uint8Array ? { b64: Buffer.from(value).toString("base64") } : value;
 }
 
 function stateOf({ state, job, awaitedPartition }: JobDetails): string {
@@ -45,6 +53,7 @@ function factsOf(details: JobDetails): Readonly<Record<string, string | number |
     deliveries: deliveryCount,
     priority: job?.priority || undefined,
     due: momentOf(details.dueTimeMs),
+    "waits for": details.isFinished ? undefined : details.steps?.flatMap(waitOf).join("; ") || undefined,
     expires: momentOf(details.expiryTimeMs),
     ended: momentOf(details.endTimeMs),
     progress: JSON.stringify(progress),
@@ -56,12 +65,32 @@ function factsOf(details: JobDetails): Readonly<Record<string, string | number |
   };
 }
 
+/** Says what a step keeps its job waiting for, if anything. */
+function waitOf({ kind, name, state, event = name, dueTimeMs }: JobStep): string | [] {
+  if (state === "retrying") return `the next attempt at step ${name}, at ${momentOf(dueTimeMs)}`;
+  if (state !== "waiting") return [];
+  if (kind === "sleep") return `the end of sleep ${name}, at ${momentOf(dueTimeMs)}`;
+  return `event ${event}, ${dueTimeMs === undefined ? "without a time limit" : `until ${momentOf(dueTimeMs)}`}`;
+}
+
+function rowOf({ kind, name, state, startTimeMs, endTimeMs, attempts = 1, result, error }: JobStep): string[] {
+  const label = state === "pending" ? "not taken" : state === "timedOut" ? "timed out" : state;
+  return [
+    cell(name),
+    kind,
+    attempts > 1 ? `${label}, ${counted(attempts, "attempt")}` : label,
+    new Date(startTimeMs).toJSON() ?? "-",
+    endTimeMs === undefined ? "-" : age(endTimeMs - startTimeMs),
+    clipped(error ?? JSON.stringify(result) ?? "-", stepValueLengthMax),
+  ];
+}
+
 function momentOf(timeMs: number | undefined): string | undefined {
   if (timeMs === undefined) return undefined;
   const fromNowMs = timeMs - Date.now();
   return `${new Date(timeMs).toISOString()} (${fromNowMs > 0 ? `in ${age(fromNowMs)}` : `${age(-fromNowMs)} ago`})`;
 }
 
-function clipped(text: string): string {
-  return text.length > valueLengthMax ? `${text.slice(0, valueLengthMax)}… (--format json has all of it)` : text;
+function clipped(text: string, lengthMax = valueLengthMax): string {
+  return text.length > lengthMax ? `${text.slice(0, lengthMax)}… (--format json has all of it)` : text;
 }

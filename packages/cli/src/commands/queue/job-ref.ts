@@ -30,10 +30,13 @@ export function jobNameOf({ args: [groupId, id], flags }: Invocation<QueueFlags 
  * Looks up the job that a command names.
  * @throws {CommandError} if there is no such job.
  */
-export async function findJob(invocation: Invocation<JobFlags>): Promise<JobDetails> {
+export async function findJob(
+  invocation: Invocation<JobFlags>,
+  { steps = false }: { readonly steps?: boolean } = {},
+): Promise<JobDetails> {
   const { flags, signal } = invocation;
   const ref = jobRefOf(invocation);
-  const options = { deadLetterTopic: flags["dead-letter-topic"], signal };
+  const options = { deadLetterTopic: flags["dead-letter-topic"], steps, signal };
   const details = await withQueue(invocation, (queues, groupId) => queues.describeJob(groupId, ref, options));
   if (details.state !== "unknown") return details;
   const help = "A queue forgets a finished job's id after share.deduplication.window.ms, unless it keeps its result.";

@@ -2,7 +2,8 @@
 
 import type { Invocation } from "../../definition/command.ts";
 import { type ChangeJobFlags, changeJob } from "./change-job.ts";
+import type { restartFlags } from "./flags.ts";
 
-export function run(invocation: Invocation<ChangeJobFlags>): Promise<number> {
-  return changeJob(invocation, "retry");
+export function run(invocation: Invocation<ChangeJobFlags & typeof restartFlags>): Promise<number> {
+  return changeJob(invocation, "retry", { restart: invocation.flags.restart });
 }

@@ -7,20 +7,39 @@ import { CommandError } from "../../failures/failure.ts";
 import { counted, printable } from "../../terminal/table.ts";
 import type { changeFlags } from "../group/flags.ts";
 import { exitOfPlan, isApproved } from "../plan.ts";
-import { type deadLetterFlags, type letterFlags, lettersOf, type QueueFlags, type redriveFlags } from "./flags.ts";
+import {
+  type deadLetterFlags,
+  type letterFlags,
+  lettersOf,
+  type QueueFlags,
+  type redriveFlags,
+  type restartFlags,
+} from "./flags.ts";
 import { requireOutstanding } from "./outstanding.ts";
 import { withQueue } from "./with-queue.ts";
 
 export async function run(
   invocation: Invocation<
-    QueueFlags & typeof redriveFlags & typeof letterFlags & typeof deadLetterFlags & typeof changeFlags
+    QueueFlags &
+      typeof redriveFlags &
+      typeof restartFlags &
+      typeof letterFlags &
+      typeof deadLetterFlags &
+      typeof changeFlags
   >,
 ): Promise<number> {
   const { args, flags, output, signal } = invocation;
   const dryRun = !isApproved(flags);
   const letters = lettersOf(flags);
   const chosen = { letters, deadLetterTopic: flags["dead-letter-topic"] };
-  const options = { ...chosen, limit: flags.count, skipOrphans: flags["skip-orphans"], dryRun, signal };
+  const options = {
+    ...chosen,
+    limit: flags.count,
+    skipOrphans: flags["skip-orphans"],
+    restart: flags.restart,
+    dryRun,
+    signal,
+  };
   const { result, groups } = await withQueue(invocation, async (queues, groupId) => ({
     result: await queues.redrive(groupId, options).catch(adviseOnOrphan),
     // The plan is still of use while a group coordinator is down.

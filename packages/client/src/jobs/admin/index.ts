@@ -20,7 +20,7 @@ export type { QueueGateway } from "../queue-state/gateway-queues.ts";
 export type { CreateQueueOptions } from "./create.ts";
 export type { EmptyOptions } from "./empty.ts";
 export type { FlowStatus } from "./flow.ts";
-export type { JobDetails } from "./job-details.ts";
+export type { DescribeJobOptions, JobDetails } from "./job-details.ts";
 export type { PausedKey, PauseKeyOptions } from "./key-pauses.ts";
 export type { PrunedQueue, PruneOptions } from "./prune.ts";
 export type { PurgedPartition, PurgeOptions } from "./purge.ts";

@@ -1,12 +1,19 @@
 // One job as an operator sees it: its status, and its record or its dead letter.
 
-import { toFailure } from "@varve/model";
+import { hasCode, toFailure } from "@varve/model";
 import type { DeadLetterOptions } from "../dead-letters/dead-letter-owner.ts";
 import { findJob } from "../handles/job-actions.ts";
+import { stepsOfJob } from "../handles/job-events.ts";
 import { JobHandle } from "../handles/job-handle.ts";
 import type { JobLookups } from "../handles/job-lookups.ts";
 import { type JobRef, type JobStatus, withLetter } from "../handles/job-status.ts";
 import type { PeekedJob } from "../listing/peek.ts";
+import type { JobStep } from "../steps/step-types.ts";
+
+export interface DescribeJobOptions extends DeadLetterOptions {
+  /** Also reads the job's steps, with all their results. */
+  readonly steps?: boolean | undefined;
+}
 
 /** A job's status together with its record, as `admin.queues.describeJob` returns it. */
 export interface JobDetails extends JobStatus {
@@ -16,6 +23,8 @@ export interface JobDetails extends JobStatus {
    * record.
    */
   readonly job: PeekedJob | undefined;
+  /** With the option `steps`: as `JobHandle.steps` lists them. Absent if there are none that the caller may read. */
+  readonly steps?: readonly JobStep[];
 }
 
 /**
@@ -25,6 +34,22 @@ export interface JobDetails extends JobStatus {
 const mayHaveLetter: readonly JobStatus["state"][] = ["deadLettered", "expired", "finished", "unknown"];
 
 export async function describeJob(
+  lookups: JobLookups,
+  group: string,
+  ref: JobRef,
+  { steps: readsSteps, ...options }: DescribeJobOptions,
+): Promise<JobDetails> {
+  const details = await describeWithRecord(lookups, group, ref, options);
+  if (!readsSteps || details.state === "unknown") return details;
+  const job = { lookups, group, jobId: undefined, events: undefined, status: async () => details };
+  const steps = await stepsOfJob(job, options.signal).catch((error: unknown) => {
+    if (hasCode(error, "TOPIC_AUTHORIZATION_FAILED", "UNKNOWN_TOPIC_OR_PARTITION")) return [];
+    throw error;
+  });
+  return steps.length === 0 ? details : { ...details, steps };
+}
+
+async function describeWithRecord(
   lookups: JobLookups,
   groupId: string,
   ref: JobRef,

@@ -54,7 +54,7 @@ import type { RateLimit } from "../settings/work-options.ts";
 import { type CreateQueueOptions, createQueue } from "./create.ts";
 import { type EmptyOptions, empty } from "./empty.ts";
 import { describeFlow, type FlowStatus } from "./flow.ts";
-import { describeJob, type JobDetails } from "./job-details.ts";
+import { type DescribeJobOptions, describeJob, type JobDetails } from "./job-details.ts";
 import { type PauseKeyOptions, pauseMsOf, setKeyPause } from "./key-pauses.ts";
 import { listQueues } from "./list-queues.ts";
 import { checkStates, pageOptions, peekBounds, pruneBounds, redriveBounds, rejectUnknown } from "./option-checks.ts";
@@ -252,8 +252,8 @@ export class QueueAdmin {
   }
 
   /** Returns one job's status together with its record, or with its dead letter and error stack. */
-  async describeJob(groupId: string, ref: WithTopicRef<JobRef>, options: DeadLetterOptions = {}): Promise<JobDetails> {
-    rejectUnknown("describeJob", options, ["deadLetterTopic"]);
+  async describeJob(groupId: string, ref: WithTopicRef<JobRef>, options: DescribeJobOptions = {}): Promise<JobDetails> {
+    rejectUnknown("describeJob", options, ["deadLetterTopic", "steps"]);
     this.#jobs ??= new JobLookups(this.#context);
     return describeJob(this.#jobs, groupId, withTopicName(ref), options);
   }
