@@ -86,6 +86,7 @@ export * from "./selector/selector.ts";
 export * from "./sequence-error.ts";
 export * from "./shell-words.ts";
 export * from "./sorted-list.ts";
+export * from "./step-job-rules.ts";
 export * from "./steps.ts";
 export * from "./subject-filters.ts";
 export * from "./subjects.ts";

@@ -2,7 +2,15 @@
 
 import type { ScheduleDefinition } from "@varve/api";
 import { effectiveMinInSync, type TopicImage } from "@varve/metadata";
-import { ClusterError, encodeUtf8, type Failure, type PartitionId, queueHeaders, scheduleHeaders } from "@varve/model";
+import {
+  ClusterError,
+  encodeUtf8,
+  type Failure,
+  type PartitionId,
+  queueHeaders,
+  scheduleHeaders,
+  stepJobProblem,
+} from "@varve/model";
 import { batchHeaderBytes, type HeaderField, partitionForKey, recordBytesBound } from "@varve/record";
 import { internalTopicFailure, isInternal } from "../coordinators/internal-topic.ts";
 import type { ScheduleContext } from "./context.ts";
@@ -121,6 +129,9 @@ export class Schedule {
     if (isInternal(this.#context.broker.metadata.image, name)) return internalTopicFailure(name);
     if (this.spec.definition.key === undefined && config["cleanup.policy"].includes("compact"))
       return { code: "INVALID_RECORD", message: `topic ${name} is compacted, so the record needs a key` };
+    const problem =
+      config["job.steps"] && stepJobProblem(this.headersAt(0, false).map(({ key, value }) => [key, value]));
+    if (problem) return { code: "INVALID_CONFIG", message: `topic ${name} has job.steps: ${problem}` };
     const bytes = batchHeaderBytes + this.recordBytes;
     const limit = config["segment.bytes"] < config["max.message.bytes"] ? "segment.bytes" : "max.message.bytes";
     if (bytes <= config[limit]) return undefined;

@@ -1,7 +1,7 @@
 // Produces the records of one request for a caller, and reports what became of each.
 
 import { DeliveryError, type ProducerRecord } from "@varve/client";
-import { type Failure, failureOf, queueHeaders } from "@varve/model";
+import { type Failure, failureOf, queueHeaders, stepJobProblem } from "@varve/model";
 import { RecordRules } from "@varve/record";
 import { TimeSlicer } from "@varve/runtime";
 import type { Session } from "@varve/security";
@@ -102,7 +102,10 @@ type RecordCheck = (record: ProducerRecord) => Failure | undefined;
 export function recordCheck({ partitionCount, config }: KnownTopic, nowMs: number): RecordCheck {
   const rules = new RecordRules(config, () => nowMs);
   return (record) => {
-    const { partition } = record;
+    const { partition, headers } = record;
+    const message =
+      config["job.steps"] && stepJobProblem(Array.isArray(headers) ? headers : Object.entries(headers ?? {}));
+    if (message) return { code: "INVALID_RECORD", message };
     if (partition === undefined || partition < partitionCount) return rules.check(record);
     return {
       code: "INVALID_RECORD",
