@@ -64,6 +64,7 @@ export const deadLetterTopicName = {
   ...topicName,
   description: "For a consumer group, unless it is dlq.<group> or an earlier redrive has named it.",
 };
+export const restartField = boolean("Makes a dead letter's job run all its steps again. By default it continues.");
 export const offsetNumber = integer(undefined, { minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
 
 export const jobStates = ["ready", "locked", "delayed", "blocked", "dead"] as const;
@@ -114,6 +115,27 @@ export const flowJobSchema = object({
 export type JobPage = Static<typeof jobPageSchema>;
 export const jobPageSchema = object({ next: nullable(text("Null on the last page.")), jobs: array(jobSchema) });
 
+export type JobStep = Static<typeof jobStepSchema>;
+export const jobStepSchema = object(
+  {
+    kind: text("A wait is for an event. An event has arrived, but no wait has taken it.", {
+      enum: ["step", "sleep", "wait", "event"],
+    }),
+    name: text(),
+    state: text(undefined, { enum: ["done", "retrying", "failed", "waiting", "timedOut", "pending"] }),
+    startTimeMs: integer("When the sleep, the wait or the step's last attempt began, or the event was sent."),
+  },
+  {
+    endTimeMs: integer(),
+    dueTimeMs: integer("When a sleep ends, a wait times out, or a step is retried."),
+    event: text("The event that a wait is for."),
+    attempts: integer(),
+    result: unchecked<unknown>({ description: "A step's result, or an event's data. Bytes are {\"b64\":…}." }),
+    isResultOmitted: boolean("Set if the result did not fit the 1 MiB that a response has for those of all steps."),
+    error: text("The message of a step's last error."),
+  },
+);
+
 export type JobStatus = Static<typeof jobStatusSchema>;
 export const jobStatusSchema = object(
   {
@@ -135,6 +157,7 @@ export const jobStatusSchema = object(
     job: nullable({ ...jobSchema, description: "While the job is unfinished or an outstanding dead letter." }),
   },
   {
+    steps: array(jobStepSchema, "Its steps in the order in which they began, and then its pending events, if any."),
     log: array(text(), "The lines that its handlers logged, if any."),
     awaitedPartition: integer("The other partition that holds a blocked job's key, which moved when the topic grew."),
   },

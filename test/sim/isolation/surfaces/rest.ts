@@ -43,8 +43,12 @@ export function restOf(routes: readonly string[]): Surface {
         const [line, json] = [query === undefined ? path : `${path}?${query(target)}`, body?.(target)];
         return (caller) => caller.http("rest", line, json);
       }),
-    // A replay's owner is checked before its state.
-    rejections: { "POST /v1/replays/:id/resume": /cannot be resumed/ },
+    rejections: {
+      // A replay's owner is checked before its state.
+      "POST /v1/replays/:id/resume": /cannot be resumed/,
+      // An event goes to the topic with its queue's name, and a tenant's queue reads another.
+      "POST /v1/queues/:queue/job/notify": /UNKNOWN_TOPIC_OR_PARTITION/,
+    },
   };
 }
 

@@ -37,3 +37,5 @@ export const endedReplaysMax = 100;
 export const replayStopMsMax = 10_000;
 /** The longest that a replay may run before it is stopped. */
 export const replayMsMax = 86_400_000;
+/** The most bytes of step results and event data in the description of a job. */
+export const stepResultsBytesMax = 1_048_576;

@@ -13,6 +13,7 @@ import {
   queueParams,
   redriveSchema,
   responses,
+  restartField,
 } from "@varve/rest-api";
 import { chosenLettersMax, redriveJobsMax } from "../admin/limits.ts";
 import { LongRequests } from "../admin/long-requests.ts";
@@ -46,7 +47,11 @@ export function deadLetterRoutes(app: App): void {
         params: queueParams,
         body: object(
           {},
-          { ...choice, skipOrphans: boolean("Passes over dead letters from topics that the queue no longer reads.") },
+          {
+            ...choice,
+            restart: restartField,
+            skipOrphans: boolean("Passes over dead letters from topics that the queue no longer reads."),
+          },
         ),
         response: responses({ 200: redriveSchema }),
       },

@@ -1,9 +1,9 @@
-// /v1/queues/:queue/job: looks up, cancels, retries or discards one job. An id may hold any
+// /v1/queues/:queue/job: looks up, notifies, cancels, retries or discards one job. An id may hold any
 // character, so it is never part of the path.
 
 import { Buffer } from "node:buffer";
-import type { FlowStatus, JobDetails, JobRef } from "@varve/client";
-import { ClusterError, jobIdBytesMax } from "@varve/model";
+import { type FlowStatus, type JobDetails, JobError, type JobRef, type JobStep } from "@varve/client";
+import { ClusterError, jobIdBytesMax, stepNameLengthMax } from "@varve/model";
 import {
   array,
   boolean,
@@ -12,18 +12,22 @@ import {
   flowJobSchema,
   jobChangeSchema,
   jobStatusSchema,
+  noContent,
   object,
   offsetNumber,
   partitionNumber,
   queueParams,
   responses,
+  restartField,
   type Static,
   serialized,
   text,
   topicName,
+  unchecked,
   valueFormat,
 } from "@varve/rest-api";
 import { jobJson, toListedJob } from "../admin/job-list.ts";
+import { stepResultsBytesMax } from "../admin/limits.ts";
 import type { App, AppContext } from "../context.ts";
 import { ReadSlots } from "../records/read-slots.ts";
 import { onRequestEnd } from "../request-end.ts";
@@ -39,9 +43,11 @@ const jobFields = {
 const job = { ...object({}, jobFields), examples: [{ id: "welcome-ada" }] };
 const force = boolean("Also cancels a running job, whose worker loses the lock.");
 const onlyDelayed = boolean("Leaves a job that has been dead-lettered meanwhile.");
+const event = text("The event's name.", { minLength: 1, maxLength: stepNameLengthMax });
+const data = unchecked<unknown>({ description: "Any JSON of up to 256 KiB. Default: null." });
 const changed = { tags, params: queueParams, response: responses({ 200: jobChangeSchema }) };
 const letterActions = [
-  ["retry", "Make a delayed job due now, or redrive its dead letter", { onlyDelayed }],
+  ["retry", "Make a delayed job due now, or redrive its dead letter", { onlyDelayed, restart: restartField }],
   ["discard", "Settle a job's dead letter without running it again", {}],
 ] as const;
 
@@ -53,7 +59,7 @@ export function oneJobRoutes(app: App, { memory }: AppContext): void {
     {
       schema: {
         operationId: "describeJob",
-        summary: "Show a job's state, progress and result, with its record or dead letter",
+        summary: "Show a job's state, steps, progress and result, with its record or dead letter",
         tags,
         params: queueParams,
         querystring: object({}, { ...jobFields, values: valueFormat }),
@@ -64,7 +70,7 @@ export function oneJobRoutes(app: App, { memory }: AppContext): void {
       const [ref, { deadLetterTopic }] = [refOf(query), query];
       const { queues } = (await caller.client()).admin;
       const found = await slots.run(caller, (signal) =>
-        queues.describeJob(params.queue, ref, { deadLetterTopic, signal }),
+        queues.describeJob(params.queue, ref, { deadLetterTopic, steps: true, signal }),
       );
       const listed = found.job === undefined ? "null" : jobJson(toListedJob(found.job), query.values);
       const body = Buffer.from(`${JSON.stringify(statusOf(found)).slice(0, -1)},"job":${listed}}\n`);
@@ -93,6 +99,31 @@ export function oneJobRoutes(app: App, { memory }: AppContext): void {
       const { queues } = (await caller.client()).admin;
       const flow = await slots.run(caller, (signal) => queues.describeFlow(params.queue, refOf(query), { signal }));
       return { jobs: flow === undefined ? [] : flatten(flow, null, []) };
+    },
+  );
+
+  app.post(
+    "/v1/queues/:queue/job/notify",
+    {
+      schema: {
+        operationId: "notifyJob",
+        summary: "Send an event to a job with steps",
+        description: "Responds once the event is durable. The job must have been added, but need not be waiting yet.",
+        tags,
+        params: queueParams,
+        body: {
+          ...object({ event }, { ...flowFields, data }),
+          examples: [{ id: "order-42", event: "shipped", data: { carrier: "DHL" } }],
+        },
+        response: responses({ 204: noContent }),
+      },
+    },
+    async ({ caller, params, body }, reply) => {
+      const handle = (await caller.client()).job(params.queue, refOf(body));
+      await handle.notify(body.event, body.data, { signal: caller.signal }).catch((error: unknown) => {
+        throw error instanceof JobError ? new ClusterError("RESOURCE_NOT_FOUND", error.message) : error;
+      });
+      return reply.code(204).send();
     },
   );
 
@@ -147,9 +178,24 @@ function flatten({ name, position, status, children }: FlowStatus, parent: numbe
   return jobs;
 }
 
-function statusOf({ job: _, expiryTimeMs: expiresAtMs, ...status }: JobDetails): object {
-  const { result } = status;
-  const bytes = result instanceof Uint8Array && { result: { b64: Buffer.from(result).toString("base64") } };
-  const entries = Object.entries({ ...status, expiresAtMs, ...bytes });
+function statusOf({ job: _, expiryTimeMs: expiresAtMs, steps, ...status }: JobDetails): object {
+  const result = jsonValueOf(status.result);
+  const entries = Object.entries({ ...status, expiresAtMs, result, ...(steps && { steps: withinLimit(steps) }) });
   return Object.fromEntries(entries.map(([name, value]) => [name, value ?? null]));
+}
+
+/** Leaves out each result that no longer fits {@link stepResultsBytesMax}. */
+function withinLimit(steps: readonly JobStep[]): object[] {
+  let freeBytes = stepResultsBytesMax;
+  return steps.map(({ result: given, ...step }) => {
+    const result = jsonValueOf(given);
+    const bytes = Buffer.byteLength(JSON.stringify(result) ?? "");
+    if (bytes > freeBytes) return { ...step, isResultOmitted: true };
+    freeBytes -= bytes;
+    return { ...step, result };
+  });
+}
+
+function jsonValueOf(value: unknown): unknown {
+  return value instanceof Uint8Array ? { b64: Buffer.from(value).toString("base64") } : value;
 }

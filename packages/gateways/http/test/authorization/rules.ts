@@ -145,6 +145,11 @@ export const rules: Readonly<Record<string, Rule | readonly Rule[]>> = {
     fixture: "queue",
     query: ({ topic }) => `topic=${topic}&partition=0&offset=2`,
   },
+  "POST /v1/queues/:queue/job/notify": {
+    needs: ["write topic"],
+    fixture: "steps",
+    body: () => ({ id: "order-42", event: "shipped" }),
+  },
   "POST /v1/queues/:queue/job/cancel": {
     needs: ["read queue", "read topic"],
     fixture: "queue",

@@ -29,7 +29,7 @@ export type Target = Readonly<Record<Resource, string>> & {
 };
 
 /** What exists besides the topic. */
-export type Fixture = "group" | "queue" | "schema" | "sink" | "transaction" | "user";
+export type Fixture = "group" | "queue" | "schema" | "sink" | "steps" | "transaction" | "user";
 
 export function namesOf(id: string): Target {
   return {
@@ -90,6 +90,10 @@ export async function createTarget(
       varve.transaction(body, { id: transactionalId, timeoutMs: 600_000 }).catch(reject);
     });
   }
+  if (fixture === "steps") {
+    await varve.queue(topic, { steps: true }).ready();
+    return { ...target, queue: topic };
+  }
   if (fixture !== "queue") return target;
   await varve.admin.queues.configure(queue, {
     set: { "errors.deadletterqueue.topic.name": target.deadLetters, "share.record.lock.duration.ms": "1h" },
@@ -113,6 +117,7 @@ export function snapshot(
     sink: [`groups/${group}/lag`],
     schema: [`schema-versions?subject=${topic}-value`],
     queue: ["jobs", "dead-letters", "settings"].map((part) => `queues/${queue}/${part}`),
+    steps: [`topics/${topic}/records?from=start`],
     user: ["users", "acls", "quotas"].map((list) => `${list}?search=${user}`),
     transaction: [`transactions/${transactionalId}`],
   }[fixture ?? "none"];
