@@ -1,7 +1,7 @@
 // Reads, filters and paces the records of a range into a sink, and decides where each step ends.
 
 import type { ConsumerRecord } from "@varve/client";
-import { hasCode, invariant } from "@varve/model";
+import { hasCode, invariant, isStepRecord } from "@varve/model";
 import { type Clock, sleep, TimeSlicer } from "@varve/runtime";
 import type { Progress, ReplayCounts } from "./checkpoint.ts";
 import { Deliveries } from "./deliveries.ts";
@@ -17,7 +17,7 @@ import { filterWarnings, isSelected, selectedOnly } from "./selector.ts";
 import { checkSource, sourceLossError } from "./source-loss.ts";
 import type { StepWriter } from "./step-writer.ts";
 import type { Sink } from "./targets/target.ts";
-import { orphanWarning, splitFlowWarning } from "./warnings.ts";
+import { orphanWarning, splitFlowWarning, stepsWarning } from "./warnings.ts";
 
 const stepMsMax = 1_000;
 const recordsPerClockRead = 16;
@@ -199,6 +199,7 @@ export class CopyLoop {
         await this.#copyFlow(partition);
       if (!isWanted) {
         sink.noteFiltered?.(record);
+        if (isStepRecord(record.headers)) this.#warnings.add(stepsWarning);
         this.#counts.filtered += 1;
         this.#next[partition] = record.offset + 1;
         continue;

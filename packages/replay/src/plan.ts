@@ -21,7 +21,7 @@ import { rebuildStep } from "./targets/rebuild-step.ts";
 import type { Guarantee } from "./targets/target.ts";
 import { describeDuration } from "./time-span.ts";
 import { type TypedReplaySpec, untypedSpec } from "./typed.ts";
-import { transactionWarnings } from "./warnings.ts";
+import { stepsWarning, transactionWarnings } from "./warnings.ts";
 
 /** What a replay would do. It holds no secrets. Give it to a run as `spec.plan`, and the run has exactly this range. */
 export interface ReplayPlan extends RangeSummary, Omit<PlannedRange, "partitions"> {
@@ -128,6 +128,8 @@ export async function prepare(replay: Replay): Promise<Prepared> {
   const targetPlan = await target.plan(range, saved?.step);
   const warnings = [...(checked?.notes ?? []), ...transactionWarnings(range), ...(saved?.warnings ?? [])];
   warnings.push(...checkSiblings(replay, range), ...(targetPlan.warnings ?? []));
+  if (!warnings.includes(stepsWarning) && (await replay.varve.raw.hasSteps(range.topic, { signal: replay.signal })))
+    warnings.push(stepsWarning);
   const duration = spec.speed === undefined ? undefined : await describeDuration(replay, readable, spec.speed);
   if (duration?.isWarning) warnings.push(duration.text);
   const notes = [...targetPlan.notes, ...warnings];

@@ -1,7 +1,7 @@
 // Decides which records between a range's offsets are selected. Every reader of a selection asks `isSelected`.
 
 import { ConsumerRecord, type DecodedRecord, InvalidRecordError, type Topic } from "@varve/client";
-import { encodeUtf8, isInTimeRange, isSameList, type Offset, queueHeaders } from "@varve/model";
+import { encodeUtf8, isInTimeRange, isSameList, isStepRecord, type Offset, queueHeaders } from "@varve/model";
 import { consumerGroupHeader, isRedrivenCopy, redrivenFrom } from "@varve/record";
 import type { Context, ReplayOptions } from "./context.ts";
 import { ReplayError } from "./error.ts";
@@ -56,7 +56,8 @@ const markHeaders: readonly string[] = [queueHeaders.onlyGroup, queueHeaders.onl
 
 /**
  * Whether a record is in the range's time range and passes the filter. The caller checks its offset. A redriven copy
- * repeats an old record, so it is selected only as a stand-in for an original that is not.
+ * repeats an old record, so it is selected only as a stand-in for an original that is not. A job's steps and events
+ * are never selected: they name its offset, so they would mean nothing to its copy.
  * @param readMs when the record was fetched (monotonic).
  * @returns a promise only if the record has to wait for a schema or a typed topic.
  */
@@ -66,6 +67,7 @@ export function isSelected(
   record: ConsumerRecord,
   readMs: number,
 ): boolean | Promise<boolean> {
+  if (isStepRecord(record.headers)) return false;
   if (!isRedrivenCopy(record, range.topicId)) return passes(reader, range, record, readMs);
   return !range.skipsCopies && standsIn(reader, range, record, readMs);
 }

@@ -15,6 +15,10 @@ export const splitFlowWarning: string =
   "A flow did not fit one batch of the target, so a queue may dead-letter its parent. " +
   "Redrive such parents, and raise the target's max.message.bytes for later replays.";
 
+export const stepsWarning: string =
+  "The steps and events of jobs are left out, and count as filtered out. " +
+  "A queue runs the copy of a job from its first step, and that copy has received no events.";
+
 /** Warns if records have been set aside. */
 export function rejectionWarnings({ range: { topic }, rejected = [] }: Progress): string[] {
   if (rejected.length === 0) return [];

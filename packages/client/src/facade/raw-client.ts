@@ -63,6 +63,14 @@ export class RawClient extends RawLog {
   }
 
   /**
+   * Whether a topic has `job.steps`. Unlike a read of its settings, this needs only the `describe` permission.
+   * @internal
+   */
+  async hasSteps(topic: string, { signal }: CallOptions = {}): Promise<boolean> {
+    return (await this.#context.metadata.resolveFresh(topic, signal)).recordLimits?.hasSteps === true;
+  }
+
+  /**
    * Whether the broker at this address responds only to small requests, for `varve cluster health`.
    * @internal
    */

@@ -78,9 +78,14 @@ export async function compare(
   const bucketOf = ({ partition, keyHash, hash }: Fingerprint) =>
     orderChecked ? partition : (keyHash ?? hash) % keyBuckets;
 
+  let hasSteps = false;
+  const onStepRecord = () => {
+    hasSteps = true;
+  };
+
   async function digest(side: Side, early?: EarlyRecords): Promise<Digest> {
     const [counts, hashes] = [new Float64Array(bucketCount), new Float64Array(bucketCount)];
-    for await (const records of readFingerprints(context, side, timestamps)) {
+    for await (const records of readFingerprints(context, { ...side, onStepRecord }, timestamps)) {
       for (const record of records) {
         early?.note(record);
         const bucket = bucketOf(record);
@@ -122,6 +127,7 @@ export async function compare(
     const warning = filter?.warning();
     if (warning !== undefined) report.notes.push(`In ${range.topic}, ${warning}.`);
   }
+  if (hasSteps) report.notes.push("The steps and events of jobs were not compared.");
   if (report.sourceRecords === 0) report.notes.push(`No record of ${source.range.topic} is selected.`);
   const decodable: number[] = [];
   for (const [rereads, buckets] of groups.entries()) {

@@ -1,6 +1,6 @@
 // Reads one side of a comparison as fixed-size fingerprints, so no record is kept in memory.
 
-import { decodeUtf8 } from "@varve/model";
+import { decodeUtf8, isStepRecord } from "@varve/model";
 import { baseOffsetOf, comparableHeaders, lastOffsetOf, schemaIdOf } from "@varve/record";
 import type { Context } from "../context.ts";
 import { Hash } from "../hash.ts";
@@ -15,6 +15,8 @@ export interface Side {
   readonly producerId?: number | undefined;
   /** If set, only the selected records that pass this test are compared. */
   readonly isCompared?: (record: Fingerprint) => boolean;
+  /** Called for each step or event of a job, which is not compared. */
+  readonly onStepRecord?: () => void;
   /** Whether the records were partitioned by key, and so may be in other partitions than on the other side. */
   readonly joinsKeys?: boolean | undefined;
 }
@@ -43,7 +45,7 @@ const fetchBytes = 256 * 1024;
 /** Reads one side of a topic comparison, and yields the hashes and locations of its records, one fetch at a time. */
 export async function* readFingerprints(
   context: Context,
-  { range, filter, producerId, isCompared }: Side,
+  { range, filter, producerId, isCompared, onStepRecord }: Side,
   timestamps: boolean,
 ): AsyncGenerator<Fingerprint[]> {
   const reader = { ...context, filter };
@@ -56,6 +58,7 @@ export async function* readFingerprints(
       const { offset, timestamp, key, value, headers } = record;
       if (offset >= nextOffset) break;
       if (isWanted?.(offset) === false) continue;
+      if (isStepRecord(headers)) onStepRecord?.();
       const selected = isSelected(reader, range, record, readMs);
       if (!(selected instanceof Promise ? await selected : selected)) continue;
       const hash = new Hash().bytes(key);

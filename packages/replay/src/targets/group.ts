@@ -27,6 +27,12 @@ export function groupTarget(context: Context, { group, newKeys }: GroupTarget, s
       const queue = await QueueRepair.find(context, group, topic);
       if (queue !== undefined) {
         if (newKeys) throw reject("is a queue, whose jobs keep their idempotency keys; leave out newKeys (--new-keys)");
+        if (await varve.raw.hasSteps(topic, { signal }))
+          throw reject(
+            "is a queue with steps, so a repair would only repeat their stored results; " +
+              `to run the jobs again as new ones, replay them into the topic ${topic} (--to-topic), ` +
+              "or into a new topic if the queue still remembers their ids",
+          );
         await queue.check();
         return { guarantee: "at least once", notes: queueNotes };
       }
