@@ -1,4 +1,4 @@
-// A queue object's flows, finished jobs and errors, through the console and the commands that it copies.
+// A queue object's flows, steps, finished jobs and errors, through the console and the commands that it copies.
 
 import { expect, onTestFinished, test } from "vitest";
 import { patience, startBrowser } from "../../../../../test/support/clients/browser.ts";
@@ -82,4 +82,26 @@ test("dead letters are grouped by error, and a queue in trouble is listed first"
   await screen.sees("retry.attempts");
   await screen.click("Groups");
   await screen.sees("No groups to show");
+});
+
+test("a job shows its steps and what it waits for", async () => {
+  const queue = varve.queue("shop", { steps: true });
+  const worker = queue.work({
+    async order(job) {
+      await job.step("<b>charge</b>", () => ({ id: "<i>ch_1</i>" }));
+      return job.waitFor("shipped", { timeoutMs: 7_200_000 });
+    },
+  });
+  onTestFinished(() => worker.close());
+  const job = await queue.add("order", null, { id: "o1" });
+  await job.notify("noted", "fragile");
+
+  const screen = await open("/queues/shop/job?id=o1");
+  await screen.sees(/Event shipped, timing out in/);
+  await screen.sees("<b>charge</b>", screen.region("Steps"));
+  await screen.sees('{"id":"<i>ch_1</i>"}', screen.region("Steps"));
+  await screen.sees("Not taken", screen.region("Steps"));
+  await screen.screenshotWidths("steps");
+  await job.notify("shipped", "DHL");
+  await screen.sees('"DHL"', screen.region("Steps"));
 });

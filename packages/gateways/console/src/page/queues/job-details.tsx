@@ -1,4 +1,4 @@
-// One job in full: its state, error, progress and result, its actions, and its record.
+// One job in full: its state, error, steps, progress and result, its actions, and its record.
 
 import type { Job, JobStatus } from "@varve/rest-api";
 import type { ComponentChildren } from "preact";
@@ -17,6 +17,7 @@ import { jobName } from "./job-columns.tsx";
 import { isInFlow, JobFlow } from "./job-flow.tsx";
 import type { JobOwner } from "./job-owner.ts";
 import { JobState } from "./job-state.tsx";
+import { JobSteps, waitsOf } from "./job-steps.tsx";
 
 /** Polls a job's status until the job has ended. Loads nothing without a `query`. */
 export function useJobStatus(groupId: string, query: Record<string, string | number> | undefined): Resource<JobStatus> {
@@ -93,7 +94,10 @@ export function JobSummary({ job, status }: { job: Job | null; status: JobStatus
     Attempts: !!attempts && count(attempts),
     Priority: !!job?.priority && job.priority,
     Record: place(job === null ? status?.position : (job.origin ?? job.record)),
-    "Waits for": status?.awaitedPartition !== undefined && `Its key's jobs in partition ${status.awaitedPartition}`,
+    "Waits for":
+      status?.awaitedPartition === undefined
+        ? !status?.isFinished && waitsOf(status?.steps)
+        : `Its key's jobs in partition ${status.awaitedPartition}`,
     "Duplicate of": place(status?.duplicateOf),
     Progress: !status?.isFinished && progressBar(status?.progress),
   };
@@ -112,6 +116,7 @@ export function JobSummary({ job, status }: { job: Job | null; status: JobStatus
         )}
       </dl>
       {(error || job?.stack) && <Failure text={withMessage(job?.stack, error ?? "")} />}
+      {status?.steps && <JobSteps steps={status.steps} />}
       {!status?.isFinished && !facts.Progress && json("Progress", status?.progress)}
       {json("Result", status?.result)}
       {status?.log && (
