@@ -4,7 +4,9 @@ export type { EncodedEvent } from "./step-formats.ts";
 export {
   type EventDefinitions,
   type EventsOf,
+  type EventTypes,
   type JobStep,
+  type NotifyArguments,
   type StepContext,
   StepError,
   type StepOptions,

@@ -28,24 +28,32 @@ export interface WaitForOptions {
   readonly name?: string | undefined;
 }
 
+/** What JSON keeps as it is. {@link Stored} must not map these: a branded string is an object, and `Json` is endless. */
+type Json = string | number | boolean | null | undefined | readonly Json[] | { readonly [key: string]: Json };
+
 /** The type of a value after it was stored as JSON. For example, a `Date` becomes a string. */
 export type Stored<Value> = unknown extends Value
   ? Value
-  : Value extends Uint8Array
-    ? Uint8Array
-    : Value extends { toJSON(): infer Json }
-      ? Json
-      : Value extends object
-        ? { [Key in keyof Value]: Stored<Value[Key]> }
-        : Value;
+  : Value extends Json
+    ? Value
+    : Value extends Uint8Array
+      ? Uint8Array
+      : Value extends { toJSON(): infer Converted }
+        ? Converted
+        : Value extends object
+          ? { [Key in keyof Value]: Stored<Value[Key]> }
+          : Value;
 
 /** A queue's `events` option: the schema of each event's data. */
 export type EventDefinitions = Readonly<Record<string, StandardSchema>>;
 
 declare const eventsKey: unique symbol;
 
+/** The part of a queue's job types that holds its events. An application's declaration files need its name. */
+export type EventTypes<Events> = { readonly [eventsKey]: Events };
+
 /** A queue's job types, which also carry the types of its events. */
-export type WithEvents<Jobs, Events> = string extends keyof Events ? Jobs : Jobs & { readonly [eventsKey]: Events };
+export type WithEvents<Jobs, Events> = string extends keyof Events ? Jobs : Jobs & EventTypes<Events>;
 
 /** The `events` option of a queue with these job types. Without that option, any name and data are allowed. */
 export type EventsOf<Jobs> = Jobs extends { readonly [eventsKey]: infer Events } ? Events : EventDefinitions;
