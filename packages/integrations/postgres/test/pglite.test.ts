@@ -5,4 +5,5 @@ import "./pglite/outbox.ts";
 import "./pglite/relay.ts";
 import "./pglite/sink.ts";
 import "./pglite/once.ts";
+import "./pglite/steps.ts";
 import "./pglite/transactions.ts";

@@ -22,8 +22,9 @@ export function tableNamer(call: string, schema: string | undefined): (table: st
 /**
  * Builds one SQL statement that runs `statements` unless `versionTable` exists, in its schema, which it creates too.
  * Instances that start together wait for each other, and later runs lock no table.
+ * @param additions run every time, to add what the tables of an earlier release lack.
  */
-export function creationSql(versionTable: string, statements: string): string {
+export function creationSql(versionTable: string, statements: string, additions = ""): string {
   const [, schema] = /^(".+")\./.exec(versionTable) ?? [];
   const createSchema = schema && `IF to_regnamespace('${schema}') IS NULL THEN CREATE SCHEMA ${schema}; END IF;\n`;
   // Reading a catalog makes the session see the tables of the instance that held the lock. Under REPEATABLE READ it
@@ -38,7 +39,7 @@ INSERT INTO ${versionTable} (version) VALUES (${tablesVersion});
 ELSIF NOT EXISTS (SELECT FROM pg_catalog.pg_class WHERE oid = to_regclass('${versionTable}')) THEN NULL;
 ELSIF NOT EXISTS (SELECT FROM ${versionTable}) THEN
 BEGIN INSERT INTO ${versionTable} (version) VALUES (${tablesVersion}); EXCEPTION WHEN unique_violation THEN END;
-END IF;
+END IF;${additions}
 END $$;`;
 }
 

@@ -10,6 +10,7 @@ export interface Outgoing {
   readonly row: PendingRow;
   readonly record: ProducerRecord;
   readonly isJob: boolean;
+  readonly hasSteps: boolean;
 }
 
 /** @param clockOffsetMs how far the relay's client's clock is ahead of the process's. */
@@ -20,11 +21,12 @@ export function outgoingOf(rows: readonly PendingRow[], clockOffsetMs: number): 
     const { id, time, attributes } = row;
     const [key, value] = [bytesOf(row.key), bytesOf(row.value)];
     if (!parsed.has(attributes)) parsed.set(attributes, parse(attributes, clockOffsetMs));
-    const { headers, partition, jobOptions, isJob = false } = parsed.get(attributes)!;
-    const timestamp = time === null ? undefined : Number(time);
+    const { headers, partition, jobOptions, isJob = false, hasSteps = false, isProcessTime } = parsed.get(attributes)!;
+    const timestamp = time === null ? undefined : Number(time) + (isProcessTime ? clockOffsetMs : 0);
     return {
       row,
       isJob,
+      hasSteps,
       record: { key, value, headers: [...headers, [rowIdHeader, id]], timestamp, partition, jobOptions },
     };
   });

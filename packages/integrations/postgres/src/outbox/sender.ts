@@ -53,8 +53,8 @@ export class Sender {
   readonly #suspects = new Map<string, number>();
   /** The topics whose last send has failed. */
   readonly #failing = new Map<string, { readonly skipUntilMs: number; readonly problem: string }>();
-  /** The queues that are known to exist. */
-  readonly #queues = new Set<string>();
+  /** The queues that are known to exist, and whether each is known to have steps. */
+  readonly #queues = new Map<string, boolean>();
   /** The partition count of each topic that has not failed since it was looked up. */
   readonly #partitionCounts = new Map<string, number>();
   readonly #settler: Settler;
@@ -161,9 +161,10 @@ export class Sender {
 
   async #prepare(topic: string, part: readonly Outgoing[]): Promise<void> {
     const { varve, signal } = this.#term;
-    if (!this.#queues.has(topic) && part.some(({ isJob }) => isJob)) {
-      await varve.queue(topic).ready({ signal });
-      this.#queues.add(topic);
+    const steps = part.some(({ hasSteps }) => hasSteps);
+    if (steps ? !this.#queues.get(topic) : !this.#queues.has(topic) && part.some(({ isJob }) => isJob)) {
+      await varve.queue(topic, { steps }).ready({ signal });
+      this.#queues.set(topic, steps);
     }
     // A send would wait seconds for a missing topic or partition, and the other topics with it.
     const highest = Math.max(...part.map(({ record }) => record.partition ?? 0));

@@ -28,8 +28,12 @@ export interface Attributes {
   /** Each header's name and its value in base64. */
   readonly headers: readonly (readonly [string, string | null])[];
   readonly partition?: number | undefined;
-  /** Set for a named job, whose queue the relay creates if it is missing. */
+  /** Set for a named job or an event, whose queue the relay creates if it is missing. */
   readonly isJob?: true | undefined;
+  /** Set if that queue has steps. */
+  readonly hasSteps?: true | undefined;
+  /** Set if `record_time` is by the clock of the process that added the row. */
+  readonly isProcessTime?: true | undefined;
   readonly jobOptions?: JobTimes | undefined;
   /** The times in `jobOptions` that derive from a duration, by the clock of the process that added the row. */
   readonly processTimes?: readonly (keyof JobTimes)[] | undefined;

@@ -1,11 +1,13 @@
-// Validates records and jobs, and inserts them into the outbox in the application's transaction.
+// Validates records, jobs and events, and inserts them into the outbox in the application's transaction.
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import {
   type AddOptions,
   ClusterError,
   type EncodeArguments,
+  type EventsOf,
   type JobDefinitions,
+  type NotifyArguments,
   type ProducerRecord,
   type ProducerRecordOf,
   type QueueDefinition,
@@ -21,7 +23,7 @@ import { clockOffsetMs, onClientClock, processTimesOf } from "./job-times.ts";
 import type { LocalRelays } from "./local-relays.ts";
 import type { Attributes, OutboxTables } from "./tables.ts";
 
-/** Adds records and jobs to one database transaction. Await each call before the transaction ends. */
+/** Adds records, jobs and events to one database transaction. Await each call before the transaction ends. */
 export interface OutboxWriter {
   /**
    * Adds records, which are sent if the transaction commits.
@@ -37,6 +39,17 @@ export interface OutboxWriter {
     queue: QueueDefinition<Jobs>,
     name: Name,
     ...rest: EncodeArguments<Jobs[Name]>
+  ): Promise<void>;
+  /**
+   * Adds an event for the job with this id, as `queue.job(jobId).notify` does. The event has the time of this call,
+   * however late the relay sends it.
+   * @throws the same errors as `send`.
+   */
+  notify<Jobs extends JobDefinitions, Event extends keyof EventsOf<Jobs> & string>(
+    queue: QueueDefinition<Jobs>,
+    jobId: string,
+    event: Event,
+    ...rest: NotifyArguments<EventsOf<Jobs>[Event], never>
   ): Promise<void>;
 }
 
@@ -89,15 +102,26 @@ export function writerOf(given: WriterSettings, db: object): OutboxWriter {
     const value = typeof topic === "string" ? record.value : await topic.encode(record.value);
     return rowOf(settings, topicName(topic), { ...record, value }, trace, {});
   };
+  const localOffsetMs = () => (local.varve?.isClosed === false ? clockOffsetMs(local.varve) : undefined);
   const added = async (queue: QueueDefinition, name: string, data: unknown, options: AddOptions | undefined) => {
     if (typeof queue?.encode !== "function") throw invalid(label, "add takes a queue from defineQueue");
     const trace = traceHeaders();
-    const offsetMs = local.varve?.isClosed === false ? clockOffsetMs(local.varve) : undefined;
+    const offsetMs = localOffsetMs();
     const job = await queue.encode(name, data, options);
     const times = { jobOptions: job.jobOptions, processTimes: processTimesOf(options) };
     // Without a relay in this process, the one that sends the row converts its times.
     const converted = offsetMs === undefined ? times : { jobOptions: onClientClock(times, offsetMs) };
-    return [rowOf(settings, queue.name, job, trace, { isJob: true, ...converted })];
+    return [rowOf(settings, queue.name, job, trace, { isJob: true, hasSteps: queue.options.steps || undefined, ...converted })];
+  };
+  const notified = async (queue: QueueDefinition, jobId: string, event: string, data: unknown) => {
+    if (typeof queue?.encodeEvent !== "function") throw invalid(label, "notify takes a queue from defineQueue");
+    const trace = traceHeaders();
+    const offsetMs = localOffsetMs();
+    // A worker that comes after a wait's deadline compares it with this time.
+    const timestamp = Date.now() + (offsetMs ?? 0);
+    const record = { ...(await queue.encodeEvent(jobId, event, data)), timestamp };
+    const isProcessTime = offsetMs === undefined || undefined;
+    return [rowOf(settings, queue.name, record, trace, { isJob: true, hasSteps: true, isProcessTime })];
   };
   return {
     send(topic, records) {
@@ -105,6 +129,7 @@ export function writerOf(given: WriterSettings, db: object): OutboxWriter {
       return insert(Promise.all(([records].flat() as ProducerRecord[]).map((record) => sent(topic, record, trace))));
     },
     add: (queue, name, ...[data, options]) => insert(added(queue as QueueDefinition, name, data, options)),
+    notify: (queue, jobId, event, ...[data]) => insert(notified(queue as QueueDefinition, jobId, event, data)),
   };
 }
 

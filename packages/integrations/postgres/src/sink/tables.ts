@@ -14,6 +14,8 @@ export interface SinkTables {
   readonly offsets: string;
   /** The table of the idempotency keys that `once` has seen. */
   readonly keys: string;
+  /** The table of the idempotency keys and results of `onceInStep`. */
+  readonly steps: string;
 }
 
 export function sinkTables(call: string, schema: string | undefined): SinkTables {
@@ -23,16 +25,17 @@ export function sinkTables(call: string, schema: string | undefined): SinkTables
     members: named("varve_members"),
     offsets: named("varve_offsets"),
     keys: named("varve_once"),
+    steps: named("varve_steps"),
   };
 }
 
 /**
- * Returns one statement that creates the tables of `sink` and `once` unless they exist. Put it into a migration,
+ * Returns one statement that creates the tables of `sink`, `once` and `onceInStep` unless they exist. Put it into a migration,
  * or run it at each start.
  */
 export function sinkSql(options: { readonly schema?: string | undefined } = {}): string {
   checkNames("sinkSql", options, ["schema"]);
-  const { state, members, offsets, keys } = sinkTables("sinkSql", options.schema);
+  const { state, members, offsets, keys, steps } = sinkTables("sinkSql", options.schema);
   return creationSql(
     state,
     `
@@ -45,6 +48,13 @@ CREATE TABLE ${keys} (scope text, key text, expires_at timestamptz NOT NULL, PRI
 CREATE INDEX ON ${keys} (expires_at);
 CREATE TABLE ${members} (sink text, client_id text, created_at timestamptz NOT NULL DEFAULT now(), PRIMARY KEY (sink, client_id));
 CREATE TABLE ${state} (version integer PRIMARY KEY);`,
+    // A role that may not create tables can still run this at each start, as long as it does not need this one.
+    `
+IF to_regclass('${steps}') IS NULL THEN BEGIN
+CREATE TABLE ${steps} (scope text, key text, expires_at timestamptz NOT NULL, result text, PRIMARY KEY (scope, key));
+CREATE INDEX ON ${steps} (expires_at);
+EXCEPTION WHEN insufficient_privilege THEN RAISE WARNING 'varve_steps was not created: %', SQLERRM; END;
+END IF;`,
   );
 }
 

@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { OutageError } from "@varve/client";
-import { createTables, defineOutbox, isOutage, once, rewindSink, sinkSql } from "@varve/postgres";
+import { createTables, defineOutbox, isOutage, once, onceInStep, rewindSink, sinkSql } from "@varve/postgres";
 import { startCluster } from "@varve/testing";
 import { afterAll, describe, expect, onTestFinished, test } from "vitest";
 import { openShop, patiently, range, type Shop, stop, timeout } from "../shop.ts";
@@ -46,6 +46,13 @@ export async function testLibraries(libraries: readonly Library[]): Promise<void
       return { client, shop, insert, onceOptions, job, sink };
     }
 
+    test("onceInStep stores a result, and reads it in the next attempt", async () => {
+      const { client, onceOptions } = await open();
+      const result = { text: `'"$1 ? :a \\ é`, list: [1] };
+      const attempt = (value: unknown) => onceInStep(client.db, { idempotencyKey: "a" }, () => value, onceOptions);
+      expect([await attempt(result), await attempt(2)]).toEqual([result, result]);
+    });
+
     test("creates the tables in a schema of their own, from three instances at once", async () => {
       const { client, shop } = await open();
       const schema = `${shop.schema} own`;
@@ -54,7 +61,7 @@ export async function testLibraries(libraries: readonly Library[]): Promise<void
         for (const sql of [outbox.sql, sinkSql({ schema })]) await createTables(client.db, sql);
       };
       await Promise.all(range(0, 3).map(create));
-      expect(await shop.query("SELECT FROM pg_tables WHERE schemaname = $1", schema)).toHaveLength(8);
+      expect(await shop.query("SELECT FROM pg_tables WHERE schemaname = $1", schema)).toHaveLength(9);
       expect(await outbox.status(pool)).toMatchObject({ backlog: 0 });
     });
 
