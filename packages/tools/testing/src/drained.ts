@@ -7,7 +7,10 @@ import { type RemainingWork, remainingWorkOf } from "./remaining-work.ts";
 export interface DrainOptions {
   /** How long to wait for the groups to drain, in the cluster's time. Default 30,000. */
   readonly timeoutMs?: number | undefined;
-  /** Whether jobs that are not due yet, including retries in their backoff, may remain. Default false. */
+  /**
+   * Whether jobs that are not due yet may remain. They include retries in their backoff, and jobs that sleep or wait
+   * for an event. Default false.
+   */
   readonly ignoreDelayed?: boolean | undefined;
 }
 

@@ -21,6 +21,7 @@ import {
   topicName,
 } from "@varve/client";
 import { decodeJson, decodeUtf8, encodeUtf8, queueHeaders } from "@varve/model";
+import { type FakeEvent, type FakeStep, FakeSteps } from "./fake-steps.ts";
 
 /**
  * The fields of a fake record, as a producer would send them. `partition`, `offset` and `timestamp` default to 0,
@@ -69,7 +70,7 @@ export interface FakeJobControls {
 }
 
 /**
- * The fields of a fake queue job: those that `addBulk` takes, plus its delivery count and children.
+ * The fields of a fake queue job: those that `addBulk` takes, plus its delivery count, children and events.
  */
 export type FakeQueueJobFields<Jobs> = JobToAdd<Jobs> & {
   /** How often the fake job has been delivered. Default 1. */
@@ -78,6 +79,8 @@ export type FakeQueueJobFields<Jobs> = JobToAdd<Jobs> & {
   readonly idempotencyKey?: string | undefined;
   /** What `job.children()` returns, without the positions. Default: none. */
   readonly children?: readonly WithoutPosition<ChildJob<Jobs>>[] | undefined;
+  /** The events that `job.waitFor` takes, in this order. A wait that finds none times out. */
+  readonly events?: readonly FakeEvent<Jobs>[] | undefined;
 };
 
 type WithoutPosition<Child> = Child extends unknown ? Omit<Child, "position"> : never;
@@ -93,6 +96,8 @@ export interface FakeQueueJobControls extends Omit<FakeJobControls, "acks"> {
   readonly acks: readonly FakeQueueAck[];
   /** The messages passed to `log`. */
   readonly logLines: readonly string[];
+  /** The calls of `step`, `sleep` and `waitFor`, in order. */
+  readonly steps: readonly FakeStep[];
 }
 
 /**
@@ -139,7 +144,7 @@ type QueueSource = Queue["definition"];
 type AnyJobFields = FakeQueueJobFields<JobDefinitions>;
 
 async function fakeQueueJob(queue: QueueSource, fields: AnyJobFields): Promise<object> {
-  const { name, data, id: jobId, priority, deliveryCount, idempotencyKey, children = [] } = fields;
+  const { name, data, id: jobId, priority, deliveryCount, idempotencyKey, children = [], events = [] } = fields;
   const record = await queue.encode(name, data, fields);
   const { job, controls, acks } = await lockedJob(queue.name, {
     ...record,
@@ -148,7 +153,11 @@ async function fakeQueueJob(queue: QueueSource, fields: AnyJobFields): Promise<o
     deliveryCount,
     idempotencyKey,
   });
+  const steps = queue.stepRules && new FakeSteps(queue.stepRules, job);
+  if (steps === undefined && events.length > 0) throw queue.kinds.invalid("events need steps: true");
+  for (const event of events) await steps!.addEvent(event.name, event.data);
   const delivered = await queue.decode(job, {
+    steps,
     children: async () =>
       children.map((child, at) => ({ ...child, position: { topic: queue.name, partition: 0, offset: at + 1 } })),
     async pauseKey(_job, _key, delayMs) {
@@ -156,13 +165,13 @@ async function fakeQueueJob(queue: QueueSource, fields: AnyJobFields): Promise<o
       acks[0] = { kind: "pauseKey", delayMs };
     },
   });
-  return Object.assign(delivered, controls);
+  return Object.assign(delivered, controls, { steps: steps?.calls ?? [] });
 }
 
 async function lockedJob(
   topic: TopicRef,
   fields: FakeJobFields<TopicRef>,
-): Promise<{ job: Job; controls: FakeQueueJobControls; acks: FakeQueueAck[] }> {
+): Promise<{ job: Job; controls: Omit<FakeQueueJobControls, "steps">; acks: FakeQueueAck[] }> {
   const { deliveryCount = 1, jobId, priority, keepResult } = fields;
   const record = await storedRecord(topic, fields as FakeRecordFields<TopicRef>, {
     ...(jobId !== undefined && { [queueHeaders.jobId]: jobId }),

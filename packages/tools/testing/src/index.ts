@@ -8,6 +8,7 @@
 
 export { startCluster } from "./cluster.ts";
 export { type DrainOptions, drained } from "./drained.ts";
+export type { FakeEvent, FakeStep } from "./fake-steps.ts";
 export {
   type FakeAck,
   type FakeJobControls,

@@ -6,11 +6,21 @@
 
 import type { Job } from "../../log/job-records/job.ts";
 import { nameOf } from "../../log/job-records/job-fields.ts";
+import { sleepRequest, stepRequest, waitRequest } from "../steps/step-calls.ts";
+import type { StepFormats } from "../steps/step-formats.ts";
 import type { JobKinds } from "./job-kinds.ts";
 import { type JobRecord, jobRecordOf } from "./job-records.ts";
 import { dataOf } from "./listed-jobs.ts";
 import { type JobCalls, QueueJob } from "./queue-job.ts";
 import type { AddOptions } from "./queue-options.ts";
+
+/** How a worker checks the calls of a handler with steps, and stores their values. */
+export interface StepRules {
+  readonly formats: StepFormats;
+  readonly stepRequest: typeof stepRequest;
+  readonly sleepRequest: typeof sleepRequest;
+  readonly waitRequest: typeof waitRequest;
+}
 
 export class FakeJobSource {
   readonly name: string;
@@ -19,6 +29,12 @@ export class FakeJobSource {
   constructor(name: string, kinds: JobKinds) {
     this.name = name;
     this.kinds = kinds;
+  }
+
+  /** Undefined unless the queue has steps. */
+  get stepRules(): StepRules | undefined {
+    const formats = this.kinds.steps;
+    return formats && { formats, stepRequest, sleepRequest, waitRequest };
   }
 
   /** Makes the record that `queue.add` would send. */
