@@ -8,6 +8,7 @@ import { rejectEnhancers } from "./handler-checks.ts";
 import { invalid } from "./options.ts";
 import { waitingForTopics } from "./retries.ts";
 import type { RunningWorker, Shutdown } from "./shutdown.ts";
+import { supervised } from "./supervision.ts";
 
 /** A queue worker, a consumer group member or a sink that the NestJS module has yet to start. */
 export interface WorkerPlan {
@@ -46,21 +47,13 @@ export function planWorkers(
   const handlers = wrappers
     .filter(({ isAlias }) => !isAlias)
     .flatMap((wrapper) => handlersOf(wrapper as Wrapper, moduleRef))
-    .map((handler) => supervised(handler, shutdown, database));
+    .map((handler) => ({ ...handler, call: supervised(handler, shutdown, database) }));
   return [...Map.groupBy(handlers, workerNameOf)].map(([name, together]) => planOf(name, together, database));
 }
 
 function workerNameOf(handler: Handler): string {
   if (handler.kind === "job") return handler.queue.name;
   return handler.kind === "sink" ? handler.options.id : handler.options.group;
-}
-
-/** Makes the shutdown wait for the handler's calls, and a job or record wait out an outage, as a sink does itself. */
-function supervised(handler: Handler, shutdown: Shutdown, database: VarveDatabase | undefined): Handler {
-  const tracked: Handler["call"] = (...args) => shutdown.track(() => handler.call(...args));
-  if (database === undefined || handler.kind === "sink") return { ...handler, call: tracked };
-  const classify = async (error: unknown) => Promise.reject(await database.classify(error));
-  return { ...handler, call: (...args) => (tracked(...args) as Promise<unknown>).catch(classify) };
 }
 
 function handlersOf(wrapper: Wrapper, moduleRef: ModuleRef): Handler[] {
