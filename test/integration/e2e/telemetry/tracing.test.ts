@@ -378,3 +378,20 @@ test("a batch of jobs has one span, which links to each job's trace", () =>
       spans.named("send mail").map((span) => span.spanContext().traceId),
     );
   }));
+
+test("each attempt at a step has a span below that of its delivery, and a stored step has none", () =>
+  scenario(async ({ varve, until }) => {
+    const spans = registerOpenTelemetry();
+    const queue = varve.queue("pay", { steps: true, retry: { backoffMs: 100 } });
+    const charge = ({ attempt }) => inSpan("bank", () => (attempt === 1 ? Promise.reject(new RangeError("busy")) : 1));
+    void queue.work({ order: (job) => job.step("charge", charge).then(() => job.sleep("pack", 100)) }, { onError() {} });
+    await (await inSpan("checkout", () => queue.add("order"))).result();
+    await until(() => spans.named("process pay").length === 3);
+    const delivery = "checkout > send pay > process pay";
+    expect(spans.leaves()).toEqual([delivery, `${delivery} > step pay > bank`, `${delivery} > step pay > bank`]);
+    expect(spans.named("step pay")).toMatchObject([
+      failed("RangeError"),
+      { status: { code: SpanStatusCode.UNSET }, attributes: { "varve.step.name": "charge", "varve.step.attempt": 2 } },
+    ]);
+    expect(spans.named("process pay").map(({ status }) => status.code)).not.toContain(SpanStatusCode.ERROR);
+  }));
