@@ -19,19 +19,21 @@ async function orderTwice(variables: Record<string, string>, expected: object): 
   });
   onTestFinished(() => void shop.kill("SIGKILL"));
   const [url] = /http:\S+/.exec(String(await once(shop.stdout, "data")))!;
-  const order = async (amount: unknown) =>
-    (await fetch(url, { method: "POST", body: JSON.stringify({ customer: "ada", amount }) })).status;
-  expect(await Promise.all([40, "many", 2].map(order))).toEqual([201, 400, 201]);
+  const order = (fields: object) => fetch(url, { method: "POST", body: JSON.stringify({ customer: "ada", ...fields }) });
+  const responses = await Promise.all([{ amount: 40 }, { amount: "many" }, { amount: 2, shipWithinMs: 0 }].map(order));
+  expect(responses.map(({ status }) => status)).toEqual([201, 400, 201]);
+  const { id } = await responses[0]!.json();
+  expect((await fetch(`${url}/${id}/shipped`, { method: "POST" })).status).toBe(202);
   await expect.poll(async () => (await fetch(url)).json(), { timeout }).toEqual([{ customer: "ada", ...expected }]);
   shop.kill("SIGTERM");
   expect(await once(shop, "exit")).toEqual([0, null]);
 }
 
-test("the shop needs nothing but Node", { timeout }, () => orderTwice({}, { total: "42", confirmations: 2 }));
+test("the shop needs nothing but Node", { timeout }, () => orderTwice({}, { total: "42", ledger: { charge: 42, shipment: 40, refund: 2 }, confirmations: 2 }));
 
 test.skipIf(!hasPostgres)("the shop continues in its database after a restart", { timeout }, async () => {
   await using server = await PostgresServer.start();
   const variables = { DATABASE_URL: server.url, VARVE_BOOTSTRAP: (await startSite()).address };
-  await orderTwice(variables, { total: "42", confirmations: 2 });
-  await orderTwice(variables, { total: "84", confirmations: 4 });
+  await orderTwice(variables, { total: "42", ledger: { charge: 42, shipment: 40, refund: 2 }, confirmations: 2 });
+  await orderTwice(variables, { total: "84", ledger: { charge: 84, shipment: 80, refund: 4 }, confirmations: 4 });
 });
