@@ -51,6 +51,11 @@ const jobs: Script = async ({ product, cli, varve, name }) => {
   await cli(`job flow ${name} parent`);
   await cli(`job cancel ${name} parent --yes`);
   await cli(`job describe ${name} parent`, { prints: /cancelled/ });
+  const stepped = varve.queue(`${name}-steps`, { ...queuePolicy, steps: true });
+  await stepped.add("job", null, { id: "waiting" });
+  await cli(`job notify ${name}-steps waiting approved true`);
+  await cli(`job describe ${name}-steps waiting`, { prints: /approved +event +not taken/ });
+  await stepped.delete();
   await cli(`queue prune --prefix ${name} --idle 0s --with-jobs --yes`, { prints: new RegExp(name) });
 };
 
