@@ -167,3 +167,11 @@ test("sleeps and events survive a failover", async () => {
   ]);
   expect(world.effects).toEqual(["a", "a"]);
 });
+
+test("of two events that race, the first in the log wins, although no worker ran", async () => {
+  await using world = await stepWorld();
+  const job = await world.add("a");
+  await world.run(Promise.all([job.notify("approved", "first"), job.notify("rejected", "second")]));
+  world.work((job) => Promise.race([job.waitFor("rejected"), job.waitFor("approved")]));
+  expect(await world.run(job.result())).toBe("first");
+});

@@ -35,7 +35,10 @@ export async function nextWaitEntries(delivery: StepDelivery, waits: readonly Op
     const deadlineMs = untilMs ?? Number.POSITIVE_INFINITY;
     const isInTime = sentMs !== undefined && sentMs <= deadlineMs;
     const dueMs = isInTime ? sentMs : deadlineMs;
-    if (dueMs <= nowMs && dueMs < (first?.dueMs ?? Infinity)) first = { wait, dueMs, events: isInTime ? pending : [] };
+    // The log orders two events. Their senders' clocks may differ, or show the same millisecond.
+    const rival = isInTime ? first?.events[0] : undefined;
+    const isEarlier = rival === undefined ? dueMs < (first?.dueMs ?? Infinity) : pending[0]!.order < rival.order;
+    if (dueMs <= nowMs && isEarlier) first = { wait, dueMs, events: isInTime ? pending : [] };
   }
   if (first === undefined) return entries;
   const { request, after } = first.wait;
