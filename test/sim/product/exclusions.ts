@@ -41,13 +41,13 @@ export const exclusions: readonly Exclusion[] = [
   },
   {
     event: "added-partitions",
-    workloads: ["keys"],
+    workloads: ["keys", "steps"],
     reason: "a key's history must stay in one partition, so a growth fails with POLICY_VIOLATION",
     error: /POLICY_VIOLATION: .*has key.index, and cannot grow/,
   },
   {
     event: "tiering",
-    workloads: ["keys"],
+    workloads: ["keys", "steps"],
     reason: "each replica indexes its own disk, so the change of the setting fails with INVALID_CONFIG",
     error: /INVALID_CONFIG: .*key.index excludes remote.storage.enable/,
   },

@@ -9,7 +9,7 @@ import { runPlan } from "../run-seed.ts";
 /** What each event would do to a workload. */
 const changes = {
   "added-partitions": (admin, workload) =>
-    admin.createPartitions(workload === "keys" ? workload : `${workload}.sales`, 3),
+    admin.createPartitions(["keys", "steps"].includes(workload) ? workload : `${workload}.sales`, 3),
   tiering: (admin, workload) => admin.alterConfigs(workload, { set: { "remote.storage.enable": true } }),
 };
 

@@ -34,6 +34,7 @@ import { seeks } from "./seeks.ts";
 import { sharedBuffer } from "./shared-buffer.ts";
 import { snsFifo } from "./sns-fifo.ts";
 import { statefulPipelines } from "./state.ts";
+import { steps } from "./steps.ts";
 import { boundQueue, mqttSession } from "./stored-subscriptions.ts";
 import { subjectGateways } from "./subject-gateways.ts";
 import { transactionalCancels } from "./transactional-cancels.ts";
@@ -98,6 +99,9 @@ export const operatingWorkloads: readonly Workload[] = [
 export const liveWorkloads: readonly Workload[] = [liveReaders, sharedBuffer, resends, keys];
 
 export const allWorkloads: readonly Workload[] = [...portableWorkloads, ...operatingWorkloads, ...liveWorkloads];
+
+/** The workloads that no seed draws. `--with` selects them. */
+export const namedWorkloads: readonly Workload[] = [steps];
 
 /** The workloads that need the scaled-down limits of an ageing seed. */
 export const ageingWorkloads: readonly Workload[] = [piledJobs];
