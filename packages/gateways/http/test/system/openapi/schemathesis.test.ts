@@ -56,6 +56,7 @@ async function seed(varve: Varve): Promise<void> {
   for (const name of ["nightly", "spare"])
     await admin.schedules.upsert(name, { cron: "@yearly", topic: "orders", record: { value: "all" } });
   await varve.queue("emptied").add("job");
+  await varve.queue("shop", { steps: true }).ready();
   for (const queue of ["mailers", "spare-queue"]) {
     const [job] = await raw.jobs.take(queue, "orders", { limit: 2, waitMs: 0, from: "earliest" });
     await raw.jobs.acknowledge(queue, [job!.location], { kind: "reject", cause: "bounced" });
