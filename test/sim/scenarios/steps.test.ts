@@ -147,7 +147,10 @@ test("a step has its own attempts, backoff and key, and then throws into the han
   await using world = await stepWorld();
   const { queue, run, step } = world;
   const attempts: { key: string; attempt: number; atMs: number }[] = [];
-  const note = ({ idempotencyKey: key, attempt }) => (attempts.push({ key, attempt, atMs: world.nowMs() }), fail());
+  const note = ({ idempotencyKey: key, attempt }) => {
+    attempts.push({ key, attempt, atMs: world.nowMs() });
+    return fail();
+  };
   world.work(async (job) => {
     const error = await step(job, "ship ü", note, { retry: { attempts: 3, backoffMs: 2_000 } }).catch((error) => error);
     return { isStepError: error instanceof StepError, message: error.message, cause: { ...error.cause, stack: "" } };
@@ -259,6 +262,15 @@ test("a handler that awaits other things beside a wait is not left asleep", asyn
   expect(world.warnings).toEqual([expect.stringContaining("move it into job.step")]);
   await world.run(job.notify("reply", "yes"));
   expect(await world.run(job.result({ timeoutMs: 2_000 }))).toBe("yes");
+});
+
+test("a description leaves out the results that exceed its limit", async () => {
+  await using world = await stepWorld();
+  const names = Array.from({ length: 34 }, (_, at) => `${at}`);
+  world.work(async (job) => void (await Promise.all(names.map((name) => job.step(name, () => "x".repeat(250_000))))));
+  await world.run((await world.add("a")).result());
+  const { steps } = await world.run(world.varve.admin.queues.describeJob("q", "a", { steps: true }));
+  expect(steps!.filter(({ isResultOmitted }) => isResultOmitted)).toMatchObject([{ name: "33", state: "done" }]);
 });
 
 test("the options that would end a job half-way are rejected", async () => {

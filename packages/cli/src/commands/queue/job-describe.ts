@@ -73,7 +73,17 @@ function waitOf({ kind, name, state, event = name, dueTimeMs }: JobStep): string
   return `event ${event}, ${dueTimeMs === undefined ? "without a time limit" : `until ${momentOf(dueTimeMs)}`}`;
 }
 
-function rowOf({ kind, name, state, startTimeMs, endTimeMs, attempts = 1, result, error }: JobStep): string[] {
+function rowOf({
+  kind,
+  name,
+  state,
+  startTimeMs,
+  endTimeMs,
+  attempts = 1,
+  result,
+  error,
+  isResultOmitted,
+}: JobStep): string[] {
   const label = state === "pending" ? "not taken" : state === "timedOut" ? "timed out" : state;
   return [
     cell(name),
@@ -81,7 +91,7 @@ function rowOf({ kind, name, state, startTimeMs, endTimeMs, attempts = 1, result
     attempts > 1 ? `${label}, ${counted(attempts, "attempt")}` : label,
     new Date(startTimeMs).toJSON() ?? "-",
     endTimeMs === undefined ? "-" : age(endTimeMs - startTimeMs),
-    clipped(error ?? JSON.stringify(result) ?? "-", stepValueLengthMax),
+    isResultOmitted ? "(too large to list)" : clipped(error ?? JSON.stringify(result) ?? "-", stepValueLengthMax),
   ];
 }
 

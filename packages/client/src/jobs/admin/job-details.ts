@@ -11,7 +11,7 @@ import type { PeekedJob } from "../listing/peek.ts";
 import type { JobStep } from "../steps/step-types.ts";
 
 export interface DescribeJobOptions extends DeadLetterOptions {
-  /** Also reads the job's steps, with all their results. */
+  /** Also reads the job's steps, with up to 8 MiB of their results. */
   readonly steps?: boolean | undefined;
 }
 
@@ -42,7 +42,7 @@ export async function describeJob(
   const details = await describeWithRecord(lookups, group, ref, options);
   if (!readsSteps || details.state === "unknown") return details;
   const job = { lookups, group, jobId: undefined, events: undefined, status: async () => details };
-  const steps = await stepsOfJob(job, options.signal).catch((error: unknown) => {
+  const steps = await stepsOfJob(job, options.signal, 8_388_608).catch((error: unknown) => {
     if (hasCode(error, "TOPIC_AUTHORIZATION_FAILED", "UNKNOWN_TOPIC_OR_PARTITION")) return [];
     throw error;
   });

@@ -57,12 +57,18 @@ export function notifyJob(job: SteppedJob, name: string, data: unknown, options:
   return events.send(encode, options);
 }
 
-export async function stepsOfJob(job: SteppedJob, signal: AbortSignal | undefined): Promise<JobStep[]> {
+export async function stepsOfJob(
+  job: SteppedJob,
+  signal: AbortSignal | undefined,
+  resultBytesMax: number = Number.POSITIVE_INFINITY,
+): Promise<JobStep[]> {
   const { lookups, group, events } = job;
   const status = await job.status(signal);
   const topic = status.position && (await lookups.context.metadata.resolveFresh(status.position.topic, signal));
   const record = topic?.recordLimits?.hasSteps ? await recordOf(job, status, signal) : undefined;
-  return record === undefined ? [] : listSteps(lookups.keys, record, events?.formats ?? new StepFormats(group), signal);
+  return record === undefined
+    ? []
+    : listSteps(lookups.keys, record, events?.formats ?? new StepFormats(group), signal, resultBytesMax);
 }
 
 /** Reads the record of the job, or of the one that runs in its place. It says under which key the steps are. */

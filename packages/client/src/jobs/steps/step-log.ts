@@ -33,6 +33,9 @@ function firstRecordOf(job: ConsumerRecord): { readonly offset: number; readonly
 /** One job's history, and the position in its partition up to which that is known. */
 export class StepLog {
   history: StepHistory = new StepHistory();
+  /** The most bytes of values that a read of the history keeps. An entry beyond that has an undefined `value`. */
+  valueBytesMax: number = Number.POSITIVE_INFINITY;
+  #valueBytes = 0;
   readonly #calls: KeyCalls;
   readonly #persist: Persist;
   readonly #place: KeyPlace;
@@ -126,6 +129,7 @@ export class StepLog {
 
   #readFrom(offset: number | undefined): Promise<void> {
     this.history = new StepHistory();
+    this.#valueBytes = 0;
     this.#position = offset === undefined ? undefined : { offset: offset as Offset, epoch: uncheckedEpoch };
     return this.#read();
   }
@@ -142,7 +146,9 @@ export class StepLog {
       // A copy, since a value would keep the whole response in memory.
       const record = decodeContent(content.slice(), Number.POSITIVE_INFINITY);
       const [text, event] = [textOf(record, queueHeaders.step), textOf(record, queueHeaders.event)];
-      const own = { order: offset, atMs: timestampMs, value: record.value };
+      this.#valueBytes += record.value?.length ?? 0;
+      const value = record.value !== null && this.#valueBytes > this.valueBytesMax ? undefined : record.value;
+      const own = { order: offset, atMs: timestampMs, value };
       const stored = text === undefined ? undefined : (tryParseJson(text) as (Entry & { job?: string }) | undefined);
       if (stored?.job === this.#tag) this.history.apply({ ...own, ...stored });
       else if (text === undefined && event !== undefined) this.history.apply({ ...own, type: "event", name: event });

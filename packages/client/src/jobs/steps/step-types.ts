@@ -97,6 +97,8 @@ export interface JobStep {
   readonly attempts?: number | undefined;
   /** A step's result, or an event's data. It is the stored bytes if this client lacks the queue's codec. */
   readonly result?: unknown;
+  /** Set if `describeJob` has left the result out, since those of all steps are too large. */
+  readonly isResultOmitted?: true;
   /** The message of a step's last error. */
   readonly error?: string | undefined;
 }
