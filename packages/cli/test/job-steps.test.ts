@@ -46,7 +46,7 @@ test("a job shows its steps, its wait and its pending events, and takes an event
     { name: "label", result: { b64: "AQI=" } },
     { name: "mail", state: "failed", attempts: 1 },
     { kind: "wait", event: "shipped", state: "waiting", dueTimeMs: expect.any(Number) },
-    { kind: "event", name: "noted", state: "pending", result: null },
+    { kind: "event", name: "noted", state: "pending", result: true },
   ]);
 
   expect(await cli('job notify shop o1 shipped {"by":"DHL"}')).toMatchObject({
