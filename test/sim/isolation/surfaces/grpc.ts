@@ -14,7 +14,8 @@ const rules: FieldRules = [
     /(TestAccess.host|Produce.transactionalId|Offsets.*\.member|DeleteTopics.topicIds|definition.limit|changes.set)$/,
     undefined,
   ],
-  [/\.redriveTargets$/, undefined],
+  [/\.redriveTargets$|ReadKeys.entries.after$|acknowledgements.suspension$/, undefined],
+  [/Keys.maxWaitMs$/, 1_000],
   [/\.topicIds?$/, (names: Names) => names.handlesOf("topic", "topic").topicId],
   [/(\.names|CreatePartitions.name|resource.name|Records\/Subscribe.topics)$/, (names: Names) => names.of("topic")],
   [/ReportWaits.waits.kind$/, "sink"],
@@ -79,8 +80,10 @@ function entryOf(row: string): Entry {
   return (names) => {
     const request = fill(methodOf(row).resolvedRequestType!, row, names);
     const acquire = row === "Queues/Acknowledge" ? entryOf("Queues/Acquire")(names) : undefined;
+    const indexing = row.startsWith("Keys/") && { topicName: names.of("topic"), set: { "key.index": "true" } };
     return async (caller) => {
       await acquire?.(caller).catch(() => {});
+      if (indexing) await callGrpc(caller, "Admin/AlterConfigs", indexing).catch(() => {});
       return callGrpc(caller, row, request);
     };
   };

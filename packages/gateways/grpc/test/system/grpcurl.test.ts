@@ -83,7 +83,7 @@ describe.skipIf(isMissing)("grpcurl", () => {
       const { file } = FileDescriptorSet.toObject(FileDescriptorSet.decode(readFileSync(join(home, path))));
       return Object.fromEntries(file.map(({ sourceCodeInfo, ...rest }) => [rest.name, rest]));
     };
-    expect(Object.keys(filesOf("reflected"))).toHaveLength(13);
+    expect(Object.keys(filesOf("reflected"))).toHaveLength(14);
     expect(filesOf("reflected")).toEqual(filesOf("compiled"));
   });
 
