@@ -114,6 +114,20 @@ test("a redrive does not repeat a step whose failure was compensated, but a rest
   expect(effects.slice(3)).toEqual(["charge", "ship"]);
 });
 
+test("a redrive knows of a compensation whose result was never stored", async () => {
+  await using world = await stepWorld();
+  const { run, step, effects } = world;
+  const refund = () => (effects.length < 3 ? new Map() : "refunded");
+  world.work((job) =>
+    step(job, "ship", () => Promise.reject(new Error("down")), once).catch(() => step(job, "refund", refund)),
+  );
+  const job = await world.add("a");
+  await expect(run(job.result())).rejects.toThrow("its result cannot be stored");
+  await run(job.retry());
+  expect(await run(job.result())).toBe("refunded");
+  expect(effects).toEqual(["ship", "refund", "refund"]);
+});
+
 test.each(["before", "after"])("the first records of a job are deleted %s its redrive", async (when) => {
   await using world = await stepWorld();
   const { varve, run, step, effects } = world;

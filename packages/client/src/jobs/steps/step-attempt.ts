@@ -14,17 +14,11 @@ const timeoutGraceMs = 1_000;
 const stackLengthMax = 2_000;
 
 /**
- * @param after as in `StepId`.
  * @throws what is no fault of the step: the reason of the job's signal, an `OutageError`, or an error of the encoding.
  */
-export async function attemptStep(
-  delivery: StepDelivery,
-  request: StepRequest,
-  attempt: number,
-  after: number,
-): Promise<NewEntry> {
+export async function attemptStep(delivery: StepDelivery, request: StepRequest, attempt: number): Promise<NewEntry> {
   const { kind, name, retry, result: schema } = request;
-  const entry = { kind, name, after, attempt, startMs: delivery.nowMs() };
+  const entry = { kind, name, attempt, startMs: delivery.nowMs() };
   const ended = await runWithin(delivery, request, attempt);
   // The step may have stopped half-way, whether it has returned or thrown.
   delivery.job.signal.throwIfAborted();

@@ -7,8 +7,6 @@ import type { StoredError } from "./step-types.ts";
 export interface StepId {
   readonly kind: "step" | "sleep" | "wait";
   readonly name: string;
-  /** The order of the last outcome that the handler had got when it made this call; -1 if none. */
-  readonly after: number;
 }
 
 /** How a value is encoded. Without a format, the value is undefined. */
@@ -23,6 +21,8 @@ export type EntryContent =
   /** An attempt has failed. Without `retryAtMs`, it was the last. */
   | (StepId & Attempt & { readonly type: "failure"; readonly error: StoredError; readonly retryAtMs?: number })
   | { readonly type: "event"; readonly name: string }
+  /** The handler has made another call since it got the failure with this order, and any earlier one. */
+  | { readonly type: "handled"; readonly failure: number }
   /** The handler went on for `lateMs` after its last call, although the job had been suspended. */
   | { readonly type: "late"; readonly lateMs: number }
   /** All earlier entries have been copied to after the job's redriven record, which is at `offset`. */
@@ -61,6 +61,7 @@ export class StepHistory {
   readonly events: Map<string, EntryOf<"event">[]> = new Map();
   late: EntryOf<"late"> | undefined;
   redriven: EntryOf<"redriven"> | undefined;
+  #handled: EntryOf<"handled"> | undefined;
   /** By name, the order of the last event that a wait has taken. */
   readonly #taken = new Map<string, number>();
 
@@ -68,6 +69,7 @@ export class StepHistory {
   apply(entry: Entry): void {
     if (entry.type === "event") this.#addEvent(entry);
     else if (entry.type === "late") this.late = entry.lateMs > (this.late?.lateMs ?? -1) ? entry : this.late;
+    else if (entry.type === "handled") this.#handled = this.isHandled(entry.failure) ? this.#handled : entry;
     else if (entry.type === "redriven") this.#redrive(entry);
     else {
       const state = getOrInsert(this.steps, keyOf(entry), (): StepState => ({}));
@@ -90,15 +92,15 @@ export class StepHistory {
     return this.events.get(waiting.event)?.find(({ order }) => order === last.taken);
   }
 
-  /** Whether the handler has made another call since it got this outcome. */
-  hasCallsAfter({ order }: Entry): boolean {
-    return [...this.steps.values()].some(({ waiting, last }) => (waiting ?? last)!.after >= order);
+  /** Whether the handler has made another call since it got the failure with this order. */
+  isHandled(failure: number): boolean {
+    return failure <= (this.#handled?.failure ?? -1);
   }
 
   /** The fewest entries that give this state, in order. */
   entries(): Entry[] {
     const steps = [...this.steps.values()].flatMap(({ waiting, last }) => [waiting, last]);
-    const all = [...steps, ...[...this.events.values()].flat(), this.late];
+    const all = [...steps, ...[...this.events.values()].flat(), this.late, this.#handled];
     return all.filter((entry) => entry !== undefined).sort((one, other) => one.order - other.order);
   }
 
@@ -116,7 +118,7 @@ export class StepHistory {
    */
   #redrive(entry: EntryOf<"redriven">): void {
     const isRepeated = ({ last }: StepState) =>
-      entry.isRestart || (last?.type === "failure" && (last.retryAtMs !== undefined || !this.hasCallsAfter(last)));
+      entry.isRestart || (last?.type === "failure" && (last.retryAtMs !== undefined || !this.isHandled(last.order)));
     for (const [key] of [...this.steps].filter(([, state]) => isRepeated(state))) this.steps.delete(key);
     if (entry.isRestart) this.#taken.clear();
     this.redriven = entry;

@@ -17,8 +17,6 @@ import { nextWaitEntries } from "./step-waits.ts";
 interface Call extends PromiseWithResolvers<unknown> {
   readonly request: StepRequest | WaitRequest;
   readonly key: string;
-  /** As in `StepId`. */
-  readonly after: number;
   isRunning: boolean;
   /** The end of an attempt, until it is stored. */
   attempted: NewEntry | undefined;
@@ -48,8 +46,10 @@ export class StepRun implements JobSteps {
   readonly #called = new Set<string>();
   readonly #open = new Set<Call>();
   #running = 0;
-  /** The order of the last outcome that the handler has got. */
-  #after = -1;
+  /** The order of the last failure that the handler has got; -1 if none. */
+  #failure = -1;
+  /** The same at the handler's last call. */
+  #handled = -1;
   /** How the handler has ended, or what has stopped it. No call starts after that. */
   #exit: { readonly value: unknown } | { readonly error: unknown } | undefined;
   #isHalted = false;
@@ -105,7 +105,8 @@ export class StepRun implements JobSteps {
       const key = keyOf(request);
       this.#checkIsNew(request, key);
       this.#called.add(key);
-      this.#open.add({ ...resolvers, request, key, after: this.#after, isRunning: false, attempted: undefined });
+      this.#handled = this.#failure;
+      this.#open.add({ ...resolvers, request, key, isRunning: false, attempted: undefined });
     } catch (error) {
       this.#halt(error instanceof StepUseError ? error : new StepUseError(toFailure(error).message));
     }
@@ -203,6 +204,11 @@ export class StepRun implements JobSteps {
       job.signal.throwIfAborted();
       if (lease.state !== "running") this.#exit ??= await this.#handlerOrNothing(delivery);
       if (this.#exit === undefined && (await this.#passOn(delivery))) continue;
+      // This precedes a compensation, so that a redrive knows of it even if its result is never stored.
+      if (!delivery.log.history.isHandled(this.#handled)) {
+        await delivery.log.append([{ type: "handled", failure: this.#handled, atMs: delivery.nowMs() }]);
+        continue;
+      }
       const dueMs = this.#startSteps(delivery);
       if ((await this.#store(delivery)) || this.#hasChanged) continue;
       const lingerMs = delivery.log.history.late === undefined ? 0 : 2 * delivery.log.history.late.lateMs + lingerMsMin;
@@ -250,10 +256,10 @@ export class StepRun implements JobSteps {
     else if (event !== undefined) value = await formats.decodeEvent(event);
     if (this.#exit !== undefined) return true;
     this.#open.delete(call);
-    this.#after = Math.max(this.#after, order);
     this.#noteActivity("outcome");
     if (outcome.type !== "failure") call.resolve(value);
     else {
+      this.#failure = Math.max(this.#failure, order);
       const isKept = order < (history.redriven?.order ?? -1);
       const remark = isKept ? " (a redrive does not repeat it, since later steps have run)" : "";
       call.reject(new StepError(request.name, outcome.attempt, outcome.error, remark));
@@ -293,7 +299,7 @@ export class StepRun implements JobSteps {
     call.isRunning = true;
     this.#running += 1;
     try {
-      call.attempted = await attemptStep(delivery, request, attempt, call.after);
+      call.attempted = await attemptStep(delivery, request, attempt);
     } catch (error) {
       this.#halt(error);
     }
@@ -306,13 +312,14 @@ export class StepRun implements JobSteps {
   async #store(delivery: StepDelivery): Promise<boolean> {
     const { log, lease } = delivery;
     const attempted: Call[] = [];
-    const waits: (Call & { readonly request: WaitRequest })[] = [];
+    const waits: WaitRequest[] = [];
     for (const call of this.#open) {
+      const state = log.history.steps.get(call.key);
       // Another worker has been first, and its outcome counts.
-      if (outcomeOf(log.history.steps.get(call.key)) !== undefined || lease.state !== "running")
-        call.attempted = undefined;
+      if (outcomeOf(state) !== undefined || isOutdated(call.attempted, state) || lease.state !== "running")
+        this.#dropAttempt(call);
       else if (call.attempted !== undefined) attempted.push(call);
-      else if (call.request.kind !== "step" && this.#exit === undefined) waits.push(call as (typeof waits)[number]);
+      else if (call.request.kind !== "step" && this.#exit === undefined) waits.push(call.request);
     }
     const entries = attempted.map((call) => call.attempted!);
     if (waits.length > 0) entries.push(...(await nextWaitEntries(delivery, waits)));
@@ -325,6 +332,12 @@ export class StepRun implements JobSteps {
       call.attempted = undefined;
     }
     return true;
+  }
+
+  /** The step may then be due again. */
+  #dropAttempt(call: Call): void {
+    if (call.attempted !== undefined) this.#changed();
+    call.attempted = undefined;
   }
 
   /** Waits until the handler, a step or the job's signal has news, an awaited event may have come, or the time is up. */
@@ -366,4 +379,9 @@ function isFinal(thrown: unknown): boolean {
   for (let error = thrown, depth = 0; error instanceof Error && depth < causesMax; error = error.cause, depth += 1)
     if (error instanceof StepError || error instanceof StepUseError) return true;
   return false;
+}
+
+/** Whether this is the failure of an attempt that another worker has already counted. */
+function isOutdated(entry: NewEntry | undefined, state: StepState | undefined): boolean {
+  return entry?.type === "failure" && state?.last?.type === "failure" && entry.attempt <= state.last.attempt;
 }

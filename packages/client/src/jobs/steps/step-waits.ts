@@ -5,29 +5,23 @@ import type { WaitRequest } from "./step-calls.ts";
 import type { StepDelivery } from "./step-delivery.ts";
 import { type EntryOf, keyOf, type NewEntry } from "./step-history.ts";
 
-interface OpenWait {
-  readonly request: WaitRequest;
-  readonly after: number;
-}
-
 /**
  * Returns the entries that begin new waits, and the one that ends the wait which was due first. The handler then
  * reacts to that before the next is chosen, as it would have in time.
  * @throws {InvalidValueError} if that wait has only events that fail their schema.
  */
-export async function nextWaitEntries(delivery: StepDelivery, waits: readonly OpenWait[]): Promise<NewEntry[]> {
+export async function nextWaitEntries(delivery: StepDelivery, waits: readonly WaitRequest[]): Promise<NewEntry[]> {
   const { history } = delivery.log;
   const nowMs = delivery.nowMs();
   const entries: NewEntry[] = [];
   let first:
-    | { readonly wait: OpenWait; readonly dueMs: number; readonly events: readonly EntryOf<"event">[] }
+    | { readonly wait: WaitRequest; readonly dueMs: number; readonly events: readonly EntryOf<"event">[] }
     | undefined;
   for (const wait of waits) {
-    const { kind, name, event, durationMs } = wait.request;
-    const stored = history.steps.get(keyOf(wait.request))?.waiting;
+    const { kind, name, event, durationMs } = wait;
+    const stored = history.steps.get(keyOf(wait))?.waiting;
     const untilMs = stored === undefined ? (durationMs === undefined ? undefined : nowMs + durationMs) : stored.untilMs;
-    if (stored === undefined)
-      entries.push({ type: "waiting", kind, name, after: wait.after, event, untilMs, atMs: nowMs });
+    if (stored === undefined) entries.push({ type: "waiting", kind, name, event, untilMs, atMs: nowMs });
     const pending = event === undefined ? [] : history.pendingEvents(stored?.event ?? event);
     // The sender's clock counts only if nothing else shows when the event was there.
     const sentMs =
@@ -41,9 +35,9 @@ export async function nextWaitEntries(delivery: StepDelivery, waits: readonly Op
     if (dueMs <= nowMs && isEarlier) first = { wait, dueMs, events: isInTime ? pending : [] };
   }
   if (first === undefined) return entries;
-  const { request, after } = first.wait;
+  const { kind, name } = first.wait;
   const taken = await firstValid(delivery, first.events);
-  return [...entries, { type: "over", kind: request.kind, name: request.name, after, taken, atMs: nowMs }];
+  return [...entries, { type: "over", kind, name, taken, atMs: nowMs }];
 }
 
 /** A valid event takes the place of the invalid ones before it, so that a sender can correct its mistake. */
