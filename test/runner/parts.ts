@@ -53,7 +53,7 @@ export const parts: readonly Part[] = [
     load: "processes",
     budgetSeconds: 540,
     files:
-      /^packages\/(gateways\/(?!console)|integrations\/(?!postgres)).*[/-]kills\.test|^test\/system\/kills\/(group|key|replay|state|tiered|transaction)-/,
+      /^packages\/(gateways\/(?!console)|integrations\/(?!postgres)).*[/-]kills\.test|^test\/system\/kills\/(group|key|replay|state|step|tiered|transaction)-/,
     paths: [
       "packages/broker/src/keys/",
       "packages/broker/src/transactions/",

@@ -80,6 +80,9 @@ const steps: Readonly<Record<string, Step>> = {
   "state-kills": () => [
     vitestProgram("state kills", { VARVE_TEST_TIER: "system", VARVE_TEST_KILLS: "50" }, ["kills/state-kills"]),
   ],
+  "step-kills": () => [
+    vitestProgram("step kills", { VARVE_TEST_TIER: "system", VARVE_TEST_ORDERS: "10000" }, ["kills/step-kills"]),
+  ],
   "key-kills": () => [
     vitestProgram("key kills", { VARVE_TEST_TIER: "system", VARVE_TEST_KILLS: "30" }, ["kills/key-kills"]),
   ],
