@@ -31,10 +31,21 @@ const database: Connection = pool;
 await using cluster = DATABASE_URL === undefined ? await startCluster({ brokers: 1 }) : undefined;
 const varve = (await cluster?.connect()) ?? createClient(VARVE_BOOTSTRAP);
 
-const orderSchema = z.object({ customer: z.string().regex(/^\w{1,40}$/), amount: z.int32().positive(), shipWithinMs: z.int32().nonnegative().default(3 * 86_400_000) });
+const orderSchema = z.object({
+  customer: z.string().regex(/^\w{1,40}$/),
+  amount: z.int32().positive(),
+  shipWithinMs: z
+    .int32()
+    .nonnegative()
+    .default(3 * 86_400_000),
+});
 const orders = topic("shop.orders", orderSchema);
 const mail = defineQueue("shop.mail", { jobs: { confirm: orderSchema } });
-const payments = defineQueue("shop.payments", { steps: true, jobs: { pay: orderSchema }, events: { shipped: z.object({}) } });
+const payments = defineQueue("shop.payments", {
+  steps: true,
+  jobs: { pay: orderSchema },
+  events: { shipped: z.object({}) },
+});
 const schema = "varve";
 const outbox = defineOutbox({ name: "shop", schema });
 
@@ -114,7 +125,9 @@ const server = createServer(async (request, response) => {
 });
 server.listen(Number(PORT), "127.0.0.1", () => {
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  console.log(`Order:  curl ${url} -d '{"customer":"ada","amount":40}'\nShip:   curl -X POST ${url}/ID/shipped\nTotals: curl ${url}`);
+  console.log(
+    `Order:  curl ${url} -d '{"customer":"ada","amount":40}'\nShip:   curl -X POST ${url}/ID/shipped\nTotals: curl ${url}`,
+  );
 });
 
 await new Promise((resolve) => process.once("SIGINT", resolve).once("SIGTERM", resolve));

@@ -20,11 +20,21 @@ export async function stepWorld({ brokers = 1, config = {}, options = {} } = {})
     pass: (ms: number) => world.cluster.pass(ms),
     /** Runs a step that notes its call. */
     step: (job, name: string, effect = (_step): unknown => name, stepOptions = {}) =>
-      job.step(name, (step) => { effects.push(name); return effect(step); }, stepOptions),
+      job.step(
+        name,
+        (step) => {
+          effects.push(name);
+          return effect(step);
+        },
+        stepOptions,
+      ),
     /** Starts a worker, and returns a function that stops it. */
     work(order, workOptions = {}) {
       const worker = queue.work({ order }, { onError: (error) => errors.push(error), ...workOptions });
-      return () => { worker.close(); return run(worker); };
+      return () => {
+        worker.close();
+        return run(worker);
+      };
     },
     add: (id?: string, addOptions = {}) => run(queue.add("order", null, { id, ...addOptions })),
     status: (ref) => run(queue.job(ref).status()),

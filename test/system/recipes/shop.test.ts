@@ -19,7 +19,8 @@ async function orderTwice(variables: Record<string, string>, expected: object): 
   });
   onTestFinished(() => void shop.kill("SIGKILL"));
   const [url] = /http:\S+/.exec(String(await once(shop.stdout, "data")))!;
-  const order = (fields: object) => fetch(url, { method: "POST", body: JSON.stringify({ customer: "ada", ...fields }) });
+  const order = (fields: object) =>
+    fetch(url, { method: "POST", body: JSON.stringify({ customer: "ada", ...fields }) });
   const responses = await Promise.all([{ amount: 40 }, { amount: "many" }, { amount: 2, shipWithinMs: 0 }].map(order));
   expect(responses.map(({ status }) => status)).toEqual([201, 400, 201]);
   const { id } = await responses[0]!.json();
@@ -29,7 +30,9 @@ async function orderTwice(variables: Record<string, string>, expected: object): 
   expect(await once(shop, "exit")).toEqual([0, null]);
 }
 
-test("the shop needs nothing but Node", { timeout }, () => orderTwice({}, { total: "42", ledger: { charge: 42, shipment: 40, refund: 2 }, confirmations: 2 }));
+test("the shop needs nothing but Node", { timeout }, () =>
+  orderTwice({}, { total: "42", ledger: { charge: 42, shipment: 40, refund: 2 }, confirmations: 2 }),
+);
 
 test.skipIf(!hasPostgres)("the shop continues in its database after a restart", { timeout }, async () => {
   await using server = await PostgresServer.start();

@@ -6,6 +6,8 @@ export type Wait = Static<typeof waitSchema>;
 const waitSchema = object(
   {
     kind: text("group, queue, pipeline or sink."),
+    name: text("The id of the group or queue."),
+    topics: array(text(), "The topics that `lastError` may quote."),
     waitedMs: integer(),
     lastError: text("With its causes. Empty if the caller may not read the topic."),
     canSkip: boolean("Whether `varve group skip` can skip the record."),

@@ -1,13 +1,23 @@
 // The steps, sleeps and waits of a fake job. They need no log, and take no time.
 
-import { type EventsOf, type NotifyArguments, OutageError, type Queue, type StepContext, StepError } from "@varve/client";
+import {
+  type EventsOf,
+  type NotifyArguments,
+  OutageError,
+  type Queue,
+  type StepContext,
+  StepError,
+} from "@varve/client";
 import { encodeUtf8, jobStepsMax } from "@varve/model";
 import { errorText } from "@varve/runtime";
 import { realTimers } from "./real-timers.ts";
 
 /** An event that has been sent to a fake job. */
 export type FakeEvent<Jobs> = {
-  [Name in keyof EventsOf<Jobs> & string]: { readonly name: Name } & (NotifyArguments<EventsOf<Jobs>[Name], never> extends [infer Data, ...unknown[]]
+  [Name in keyof EventsOf<Jobs> & string]: { readonly name: Name } & (NotifyArguments<
+    EventsOf<Jobs>[Name],
+    never
+  > extends [infer Data, ...unknown[]]
     ? { readonly data: Data }
     : { readonly data?: unknown });
 }[keyof EventsOf<Jobs> & string];

@@ -384,7 +384,10 @@ test("each attempt at a step has a span below that of its delivery, and a stored
     const spans = registerOpenTelemetry();
     const queue = varve.queue("pay", { steps: true, retry: { backoffMs: 100 } });
     const charge = ({ attempt }) => inSpan("bank", () => (attempt === 1 ? Promise.reject(new RangeError("busy")) : 1));
-    void queue.work({ order: (job) => job.step("charge", charge).then(() => job.sleep("pack", 100)) }, { onError() {} });
+    void queue.work(
+      { order: (job) => job.step("charge", charge).then(() => job.sleep("pack", 100)) },
+      { onError() {} },
+    );
     await (await inSpan("checkout", () => queue.add("order"))).result();
     await until(() => spans.named("process pay").length === 3);
     const delivery = "checkout > send pay > process pay";

@@ -111,7 +111,13 @@ export function writerOf(given: WriterSettings, db: object): OutboxWriter {
     const times = { jobOptions: job.jobOptions, processTimes: processTimesOf(options) };
     // Without a relay in this process, the one that sends the row converts its times.
     const converted = offsetMs === undefined ? times : { jobOptions: onClientClock(times, offsetMs) };
-    return [rowOf(settings, queue.name, job, trace, { isJob: true, hasSteps: queue.options.steps || undefined, ...converted })];
+    return [
+      rowOf(settings, queue.name, job, trace, {
+        isJob: true,
+        hasSteps: queue.options.steps || undefined,
+        ...converted,
+      }),
+    ];
   };
   const notified = async (queue: QueueDefinition, jobId: string, event: string, data: unknown) => {
     if (typeof queue?.encodeEvent !== "function") throw invalid(label, "notify takes a queue from defineQueue");

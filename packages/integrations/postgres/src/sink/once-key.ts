@@ -89,7 +89,8 @@ export class OnceKey {
   async transact<T>(db: object, run: (tx: object) => Promise<T>): Promise<T> {
     const call = this.#call;
     if (!isClient(db)) {
-      if (this.#timeoutMs !== undefined) throw invalid(call, "timeoutMs needs a client; a transaction has its own limit");
+      if (this.#timeoutMs !== undefined)
+        throw invalid(call, "timeoutMs needs a client; a transaction has its own limit");
       return run(db);
     }
     const { signal } = this.#job;
