@@ -165,11 +165,11 @@ ${header}
 | Transaction | ${count(transaction.transactionPartitionCountMax)} partitions; ${count(group.pendingOffsetsMax)} pending offsets per group | POLICY_VIOLATION |
 | Open transactions per partition | ${count(openTransactionsMax)} | POLICY_VIOLATION |
 | Open transactions without an \`id\`, per client | ${pooledTransactionsMax} | Further calls wait |
-| Queues per shard | ${count(share.queuesPerShardMax)}, with ${count(share.queuePartitionsPerShardMax)} partitions and ${size(share.queueLimits.queueShardBytesMax)} of state | POLICY_VIOLATION; large queues [reject delayed jobs](work.md#full-queues) |
-| Blocked and delayed jobs that are not packed, per queue and partition | ${count(share.queueLimits.trackedJobsMax)} | The queue [rejects delayed jobs](work.md#full-queues) |
+| Queues per shard | ${count(share.queuesPerShardMax)}, with ${count(share.queuePartitionsPerShardMax)} partitions and ${size(share.queueLimits.queueShardBytesMax)} of state | POLICY_VIOLATION; large queues [reject delayed jobs](managing-queues.md#full-queues) |
+| Blocked and delayed jobs that are not packed, per queue and partition | ${count(share.queueLimits.trackedJobsMax)} | The queue [rejects delayed jobs](managing-queues.md#full-queues) |
 | Jobs that wait for their key, once at least ${share.hotKeysMax} keys have a backlog | ${count(share.queueLimits.blockedJobsMax)} per partition | Later records are read more slowly |
 | Job | ${size(jobs.jobBytesMax)} decompressed, ${count(jobs.jobHeadersMax)} headers | Dead-lettered without delivery |
-| Job ids per shard | ${size(ledgerLimits.entryBytesMax)}, at about 50 bytes each | Large queues [reject delayed jobs](work.md#full-queues). Further ids spill to disk |
+| Job ids per shard | ${size(ledgerLimits.entryBytesMax)}, at about 50 bytes each | Large queues [reject delayed jobs](managing-queues.md#full-queues). Further ids spill to disk |
 | Flow | ${count(model.flowJobsMax)} jobs and ${size(flowBytesMax)} | Rejected, and nothing is added |
 | Deliveries in one window of a rate limit per key | ${count(share.keyWindowDeliveriesMax)} per partition | Jobs wait; health and workers warn |
 | Log of a job | ${count(model.jobLogLengthMax)} characters | The oldest lines are dropped |

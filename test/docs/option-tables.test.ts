@@ -13,7 +13,7 @@ import { readPage } from "../support/examples.ts";
 
 test.each([
   { page: "docs/reference/groups.md", tables: [groupBounds, runBounds, retryBounds] },
-  { page: "docs/reference/work.md", tables: [workBounds] },
+  { page: "docs/reference/workers.md", tables: [workBounds] },
   { page: "docs/reference/transactions.md", tables: [transactionBounds, pipelineBounds] },
 ])("$page has the default and range of every option", ({ page, tables }) => {
   for (const [name, row] of tables.flatMap((table) => Object.entries(table)))
