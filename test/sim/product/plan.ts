@@ -6,9 +6,9 @@ import { allCommands } from "./events/commands.ts";
 import { allEvents } from "./events/index.ts";
 import { stalledRejoin } from "./events/stalled-rejoin.ts";
 import type { Workload } from "./workload.ts";
-import { ageingWorkloads, allWorkloads, namedWorkloads } from "./workloads/index.ts";
+import { ageingWorkloads, allWorkloads } from "./workloads/index.ts";
 
-const workloads = [...allWorkloads, ...ageingWorkloads, ...namedWorkloads];
+const workloads = [...allWorkloads, ...ageingWorkloads];
 /** Makes a seed's nodes call each other. */
 const threeNodes: ProductEvent = {
   name: "three-nodes",

@@ -96,12 +96,9 @@ export const operatingWorkloads: readonly Workload[] = [
 ];
 
 /** The workloads that bound delays on the simulated clock, or whose application has faults of its own. */
-export const liveWorkloads: readonly Workload[] = [liveReaders, sharedBuffer, resends, keys];
+export const liveWorkloads: readonly Workload[] = [liveReaders, sharedBuffer, resends, keys, steps];
 
 export const allWorkloads: readonly Workload[] = [...portableWorkloads, ...operatingWorkloads, ...liveWorkloads];
-
-/** The workloads that no seed draws. `--with` selects them. */
-export const namedWorkloads: readonly Workload[] = [steps];
 
 /** The workloads that need the scaled-down limits of an ageing seed. */
 export const ageingWorkloads: readonly Workload[] = [piledJobs];
