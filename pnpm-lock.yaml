@@ -96,6 +96,9 @@ catalogs:
     '@platformatic/kafka':
       specifier: 2.20.0
       version: 2.20.0
+    '@prometheus-io/client':
+      specifier: 0.16.1
+      version: 0.16.1
     '@smithy/node-http-handler':
       specifier: 4.15.0
       version: 4.15.0
@@ -231,9 +234,6 @@ catalogs:
     preact:
       specifier: 11.3.0
       version: 11.3.0
-    prom-client:
-      specifier: 15.1.3
-      version: 15.1.3
     publint:
       specifier: 0.3.25
       version: 0.3.25
@@ -341,6 +341,9 @@ importers:
       '@peculiar/x509':
         specifier: 3.2.0
         version: 3.2.0(@peculiar/asn1-schema@3.1.1(asn1js@4.1.0))(asn1js@4.1.0)
+      '@prometheus-io/client':
+        specifier: 0.16.1
+        version: 0.16.1
       '@smithy/node-http-handler':
         specifier: 4.15.0
         version: 4.15.0
@@ -392,9 +395,6 @@ importers:
       preact:
         specifier: 11.3.0
         version: 11.3.0
-      prom-client:
-        specifier: 15.1.3
-        version: 15.1.3
       protobufjs:
         specifier: 7.6.6
         version: 7.6.6
@@ -616,6 +616,9 @@ importers:
       '@node-rs/crc32':
         specifier: 'catalog:'
         version: 1.10.8
+      '@prometheus-io/client':
+        specifier: 'catalog:'
+        version: 0.16.1
       '@varve/model':
         specifier: workspace:*
         version: link:../model
@@ -628,9 +631,6 @@ importers:
       pino:
         specifier: 'catalog:'
         version: 10.4.0
-      prom-client:
-        specifier: 'catalog:'
-        version: 15.1.3
       snappy:
         specifier: 'catalog:'
         version: 7.4.4
@@ -3177,6 +3177,10 @@ packages:
     resolution: {integrity: sha512-u3AYabIiZDvkxeP0IJw/bDqwH32+mFzDc7rwWYmywGakKM2Pez0MLTd+Eq1RHAQKc4sixZxmlSh0TDj80nnCsA==}
     engines: {node: '>= 22.19.0'}
 
+  '@prometheus-io/client@0.16.1':
+    resolution: {integrity: sha512-XkFPsGFGoSs/UMg/vh0QLDpanl/tsrOV5PLHdpGe8Ho+ir/Llhytr15j6y8ZwLrpIGzK9gTVVpIalA6C4UjUZw==}
+    engines: {node: ^22 || ^24 || >=26}
+
   '@protobufjs/aspromise@1.1.2':
     resolution: {integrity: sha512-j+gKExEuLmKwvz3OgROXtrJ2UG2x8Ch2YZUxahh+s1F2HZ+wAceUNLkvy6zKCPVRkU++ZWQrdxsUeQXmcg4uoQ==}
 
@@ -5405,10 +5409,6 @@ packages:
     resolution: {integrity: sha512-cdGef/drWFoydD1JsMzuFf8100nZl+GT+yacc2bEced5f9Rjk4z+WtFUTBu9PhOi9j/jfmBPu0mMEY4wIdAF8A==}
     engines: {node: '>= 0.6.0'}
 
-  prom-client@15.1.3:
-    resolution: {integrity: sha512-6ZiOBfCywsD4k1BN9IX0uZhF+tJkV8q8llP64G5Hajs4JOeVLPCwpPVcpXy3BwYiUGgyJzsJJQeOIv7+hDSq8g==}
-    engines: {node: ^16 || ^18 || >=20}
-
   proper-lockfile@4.1.2:
     resolution: {integrity: sha512-TjNPblN4BwAWMXU8s9AEz4JmQxnD1NNL7bNOY/AKUzyamc379FWASUhc/K1pL2noVb+XmZKLL68cjzLsiOAMaA==}
 
@@ -7576,6 +7576,11 @@ snapshots:
     dependencies:
       '@platformatic/dynamic-buffer': 0.6.0
 
+  '@prometheus-io/client@0.16.1':
+    dependencies:
+      '@opentelemetry/api': 1.10.0
+      tdigest: 0.1.3
+
   '@protobufjs/aspromise@1.1.2': {}
 
   '@protobufjs/base64@1.1.2': {}
@@ -9533,11 +9538,6 @@ snapshots:
   process-warning@5.1.1: {}
 
   process@0.11.10: {}
-
-  prom-client@15.1.3:
-    dependencies:
-      '@opentelemetry/api': 1.10.0
-      tdigest: 0.1.3
 
   proper-lockfile@4.1.2:
     dependencies:

@@ -37,6 +37,7 @@ catalog:
   "@opentelemetry/sdk-trace-node": 2.12.2
   "@peculiar/x509": 3.2.0
   "@platformatic/kafka": 2.20.0
+  "@prometheus-io/client": 0.16.1
   "@smithy/node-http-handler": 4.15.0
   "@smithy/signature-v4": 5.9.0
   "@socket.io/redis-adapter": 8.3.0
@@ -82,7 +83,6 @@ catalog:
   playwright-core: 1.66.1
   postgres: 4.4.0
   preact: 11.3.0
-  prom-client: 15.1.3
   # Version 8 rejects or alters a short string with an unpaired surrogate, which stored metadata may hold.
   # @grpc/proto-loader needs version 7 too.
   protobufjs: 7.6.6

@@ -178,7 +178,7 @@ test("importing the SDK loads no native code, no gRPC and no codec", () => {
     await import(${JSON.stringify(entry)});
     const { createRequire } = await import("node:module");
     const loaded = Object.keys(createRequire(${JSON.stringify(entry)}).cache);
-    process.stdout.write(JSON.stringify(loaded.filter((path) => /\\.node$|grpc-js|proto-loader|snappy|lz4|pino|prom-client|classic-level/.test(path))));
+    process.stdout.write(JSON.stringify(loaded.filter((path) => /\\.node$|grpc-js|proto-loader|snappy|lz4|pino|prometheus-io|classic-level/.test(path))));
   `;
   expect(
     JSON.parse(execFileSync(process.execPath, ["--input-type=module", "-e", script], { encoding: "utf8" })),

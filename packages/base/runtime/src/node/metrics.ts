@@ -1,9 +1,9 @@
-// The metrics port. Instruments are plain numbers, and prom-client's registry, loaded at the first
+// The metrics port. Instruments are plain numbers, and the Prometheus client's registry, loaded at the first
 // scrape, formats them. See docs/internals/costs.md.
 
 import { createRequire } from "node:module";
+import type * as prom from "@prometheus-io/client";
 import { getOrInsert, invariant } from "@varve/model";
-import type * as prom from "prom-client";
 import {
   type Counter,
   type GaugeOptions,
@@ -41,7 +41,7 @@ interface Sample {
   readonly metricName?: string;
 }
 
-/** A counter, gauge or histogram in the form that prom-client's registry reads. */
+/** A counter, gauge or histogram in the form that the Prometheus client's registry reads. */
 interface Collector {
   readonly name: string;
   get(): Promise<{
@@ -194,7 +194,7 @@ class PromMetrics implements NodeMetrics {
   }
 
   #load(): prom.Registry {
-    const Registry = createRequire(import.meta.url)("prom-client/lib/registry.js") as typeof prom.Registry;
+    const Registry = createRequire(import.meta.url)("@prometheus-io/client/lib/registry.js") as typeof prom.Registry;
     const registry = new Registry();
     for (const instrument of this.#instruments) register(registry, instrument);
     return registry;
@@ -239,7 +239,7 @@ class PromMetrics implements NodeMetrics {
 }
 
 function register(registry: prom.Registry, instrument: Collector): void {
-  // The registry uses only `name` and `get`, though its type demands prom-client's classes.
+  // The registry uses only `name` and `get`, though its type demands the library's classes.
   registry.registerMetric(instrument as unknown as prom.Counter);
 }
 
