@@ -107,13 +107,16 @@ describe("errors", () => {
     expect(stdout).toBe("too-many-files");
   });
 
-  test("a full device is no-space, from a synchronous and an asynchronous write", async () => {
-    // /dev/full fails every write with ENOSPC.
-    const file = await nodeDisk("/dev").open("full", "write");
-    expect(() => file.writeSync(new Uint8Array([1]), 0)).toThrow(expect.objectContaining({ kind: "no-space" }));
-    await expect(file.write(new Uint8Array([1]), 0)).rejects.toMatchObject({ kind: "no-space" });
-    await file.close();
-  });
+  test.runIf(process.platform === "linux")(
+    "a full device is no-space, from a synchronous and an asynchronous write",
+    async () => {
+      // /dev/full fails every write with ENOSPC.
+      const file = await nodeDisk("/dev").open("full", "write");
+      expect(() => file.writeSync(new Uint8Array([1]), 0)).toThrow(expect.objectContaining({ kind: "no-space" }));
+      await expect(file.write(new Uint8Array([1]), 0)).rejects.toMatchObject({ kind: "no-space" });
+      await file.close();
+    },
+  );
 
   test("a failed fsync is an io error that flags ENOSPC", () => {
     const codes = ["ENOSPC", "EDQUOT", "EIO"].map((code) => syncError(Object.assign(new Error(code), { code }), "a"));

@@ -78,7 +78,7 @@ test("corrupt or missing files fail the open with CorruptionError", async () => 
   }
 });
 
-test("a full disk fails with no-space until space is freed", async () => {
+test.runIf(process.platform === "linux")("a full disk fails with no-space until space is freed", async () => {
   mkdirSync(join(root, "raft"));
   // The file through which a new store names its manifest; /dev/full fails every write with ENOSPC.
   symlinkSync("/dev/full", join(root, "raft", "000001.dbtmp"));

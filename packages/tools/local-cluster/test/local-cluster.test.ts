@@ -258,16 +258,19 @@ test("an unknown layout file is left untouched", async () => {
   expect(readFileSync(path, "utf8")).toBe(strange);
 });
 
-test("nodes start on a full disk, and their pids are recorded once they serve", async () => {
-  const { supervisor } = await openCluster({ brokers: 1 });
-  const path = join(directory, "processes.json");
-  // /dev/full fails every write with ENOSPC.
-  symlinkSync("/dev/full", `${path}.new`);
-  supervisor.start();
-  rmSync(`${path}.new`);
-  await supervisor.whenServing(new AbortController().signal);
-  expect(JSON.parse(readFileSync(path, "utf8")).nodes).toEqual([{ nodeId: 1, pid: supervisor.pidOf(1) }]);
-});
+test.runIf(process.platform === "linux")(
+  "nodes start on a full disk, and their pids are recorded once they serve",
+  async () => {
+    const { supervisor } = await openCluster({ brokers: 1 });
+    const path = join(directory, "processes.json");
+    // /dev/full fails every write with ENOSPC.
+    symlinkSync("/dev/full", `${path}.new`);
+    supervisor.start();
+    rmSync(`${path}.new`);
+    await supervisor.whenServing(new AbortController().signal);
+    expect(JSON.parse(readFileSync(path, "utf8")).nodes).toEqual([{ nodeId: 1, pid: supervisor.pidOf(1) }]);
+  },
+);
 
 describe("protocol gateways", () => {
   /** The first of four free ports, below those that the cluster takes at random. */

@@ -20,8 +20,13 @@ function softLimit(): number | string | undefined {
   try {
     return /^Max open files +(\d+)/m.exec(readFileSync("/proc/self/limits", "latin1"))?.[1];
   } catch {
-    // No procfs, as on macOS. The report is slower.
-    return (process.report.getReport() as Report).userLimits?.open_files?.soft;
+    // No procfs, as on macOS. A report with the network blocks on a reverse DNS look-up for each socket.
+    const reporter: NodeJS.ProcessReport & { excludeNetwork?: boolean } = process.report;
+    const { excludeNetwork = false } = reporter;
+    reporter.excludeNetwork = true;
+    const report = reporter.getReport() as Report;
+    reporter.excludeNetwork = excludeNetwork;
+    return report.userLimits?.open_files?.soft;
   }
 }
 
