@@ -52,7 +52,7 @@ jobs:
         with:
           name: passed-stages
           path: /tmp/varve-passed
-      - uses: docker/setup-qemu-action@v3
+      - uses: docker/setup-qemu-action@v4
         with:
           platforms: arm64
       - run: npm run release -- --tag "$GITHUB_REF_NAME" --oci "ghcr.io/${GITHUB_REPOSITORY_OWNER,,}"
