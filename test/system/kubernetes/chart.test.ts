@@ -121,7 +121,7 @@ const combinations = [
       external: {
         enabled: true,
         host: "varve-{id}.example.com",
-        annotations: { "external-dns.alpha.kubernetes.io/hostname": "varve-{id}.example.com" },
+        annotations: { "external-dns.kubernetes.io/hostname": "varve-{id}.example.com" },
         loadBalancerSourceRanges: ["192.0.2.0/24"],
       },
       storage: { size: "1Ti", className: "fast" },
