@@ -19,17 +19,14 @@ test("the service exits cleanly on a signal, and its next start repeats no mail"
   onTestFinished(() => rmSync(cwd, { recursive: true }));
   writeFiles(cwd, compiledFilesOf(page));
 
-  const command = /^node .* produce .*$/m.exec(readPage(page))![0];
+  const command = /^varve produce .*$/m.exec(readPage(page))![0];
   const json = /`(\{.*\})` as `order\.json`/.exec(readPage(page))![1]!;
   const order = (item: string) => {
     writeFiles(cwd, { "order.json": json.replace("tea", item) });
-    return promisify(exec)(
-      command.replace("node node_modules/varve/dist/varve.cjs", `"${process.execPath}" "${varve}"`),
-      {
-        cwd,
-        env: { ...bareEnvironment(), VARVE_BOOTSTRAP: node.bootstrap[0] },
-      },
-    );
+    return promisify(exec)(command.replace("varve", `"${process.execPath}" "${varve}"`), {
+      cwd,
+      env: { ...bareEnvironment(), VARVE_BOOTSTRAP: node.bootstrap[0] },
+    });
   };
 
   for (const [item, signal] of [
