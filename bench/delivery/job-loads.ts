@@ -1,7 +1,7 @@
 // Loads that add and finish jobs at the same time, on any job queue, and Varve's side of them.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { connect, type QueueJob } from "@varve/client";
+import { connect, type QueueJob, type QueueOptions } from "@varve/client";
 
 export interface JobData {
   readonly addedMs: number;
@@ -60,10 +60,10 @@ export function varveQueues(bootstrap: readonly string[]): OpenQueue {
 }
 
 /** As `varveQueues`, with queue objects and job names. */
-export function varveQueueObjects(bootstrap: readonly string[]): OpenQueue<FeatureQueue> {
+export function varveQueueObjects(bootstrap: readonly string[], options: QueueOptions = {}): OpenQueue<FeatureQueue> {
   return async (name, concurrency, started, finished) => {
     const [sender, receiver] = await Promise.all([connect(bootstrap), connect(bootstrap)]);
-    const queue = sender.queue(name);
+    const queue = sender.queue(name, options);
     const finish = ({ data, raw }: QueueJob, result?: number) => {
       started(data as JobData);
       void raw.accept(result).then(finished);
@@ -73,7 +73,7 @@ export function varveQueueObjects(bootstrap: readonly string[]): OpenQueue<Featu
       child: (job: QueueJob) => finish(job, 1),
       parent: async (job: QueueJob) => finish(job, (await job.children()).length),
     };
-    await receiver.queue(name).work(handlers, { concurrency }).ready();
+    await receiver.queue(name, options).work(handlers, { concurrency }).ready();
     return {
       add: (jobs) =>
         jobs.length === 1 ? queue.add("job", jobs[0]) : queue.addBulk(jobs.map((data) => ({ name: "job", data }))),

@@ -48,6 +48,7 @@ import { smallWritesRows } from "./small-writes.ts";
 import { smallWritesCounts } from "./small-writes-counts.ts";
 import { sqsRows } from "./sqs.ts";
 import { stateRows } from "./state.ts";
+import { stepRows } from "./steps.ts";
 import { sustained } from "./sustained.ts";
 import { throttledMove } from "./throttled-move.ts";
 import { tieredRows } from "./tiered.ts";
@@ -108,6 +109,7 @@ export const rows: readonly Row[] = [
   ...jobRows,
   ...postgresRows,
   ...keyRows,
+  ...stepRows,
   queueCounts,
   queueDrainCounts,
   queueBacklog,

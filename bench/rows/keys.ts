@@ -2,37 +2,13 @@
 
 import { connect, type Varve } from "@varve/client";
 import { settled } from "../broker-process.ts";
-import { startCluster } from "../cluster-processes.ts";
-import type { Measure } from "../figures.ts";
 import { emmettKeys, jetStreamKeys, type KeyWriter, type OpenKey, varveKeys } from "../keys/stores.ts";
 import { spawnProbedBroker } from "../probed-broker.ts";
-import { interleaved, type Row, type RunContext, rowOfPairs, type Samples, shown } from "../row.ts";
+import { interleaved, type Row, rowOfPairs, shown } from "../row.ts";
+import { atLeast, rateOf, startVarve, warmRow } from "../warm-row.ts";
 
 const text = "event ".repeat(33);
-const atLeast = (unit: string, ratio: number): Measure => ({ unit, goal: { kind: "ratio at least", ratio } });
 let keyCount = 0;
-
-async function startVarve(resources: AsyncDisposableStack, directory: string, nodes: number): Promise<Varve> {
-  const bootstrap =
-    nodes === 1
-      ? resources.use(await spawnProbedBroker({ directory })).address
-      : resources.adopt(await startCluster({ directory }), (cluster) => cluster.end()).bootstrap;
-  return resources.use(await connect(bootstrap));
-}
-
-/** Runs `lanes` loops for a time. @param step returns how many operations it did. @returns operations per second. */
-async function rateOf(lanes: number, seconds: number, stepOf: () => () => Promise<number>): Promise<number> {
-  const startMs = performance.now();
-  let count = 0;
-  const lane = async (step: () => Promise<number>) => {
-    while (performance.now() < startMs + 1_000 * seconds) {
-      const done = await step();
-      count += done;
-    }
-  };
-  await Promise.all(Array.from({ length: lanes }, () => lane(stepOf())));
-  return count / ((performance.now() - startMs) / 1_000);
-}
 
 function appendRate(open: (key: string) => Pick<KeyWriter, "append">, seconds: number): Promise<number> {
   return rateOf(64, seconds, () => {
@@ -51,25 +27,6 @@ function commandRate(open: OpenKey, seconds: number): Promise<number> {
     }
     return 10;
   });
-}
-
-/** A row on systems that stay up for all of its pairs, of which the first two are not timed. */
-function warmRow(
-  row: Pick<Row, "name" | "about" | "measures">,
-  start: (resources: AsyncDisposableStack, context: RunContext) => Promise<(at: number) => Promise<Samples>>,
-): Row {
-  return {
-    ...row,
-    pairs: 5,
-    longSeconds: 2,
-    async open(context) {
-      await using resources = new AsyncDisposableStack();
-      const pair = await start(resources, context);
-      for (let at = 0; at < (context.isQuick ? 0 : 2); at++) await pair(at);
-      const owned = resources.move();
-      return { pair, close: () => owned.disposeAsync() };
-    },
-  };
 }
 
 function appendRow(name: string, nodes: number): Row {
