@@ -107,7 +107,9 @@ test("a redrive does not repeat a step whose failure was compensated, but a rest
   const job = await world.add("a");
   await expect(run(job.result())).rejects.toThrow("down");
   await run(job.retry());
-  await expect(run(job.result())).rejects.toThrow("a redrive does not repeat it, since later steps have run");
+  await expect(run(job.result())).rejects.toThrow(
+    "a redrive does not repeat it, since later steps may have compensated",
+  );
   expect(effects).toEqual(["charge", "ship", "refund"]);
   await run(job.retry({ restart: true }));
   expect(await run(job.result())).toBe("shipped");
@@ -188,4 +190,86 @@ test("of two events that race, the first in the log wins, although no worker ran
   await world.run(Promise.all([job.notify("approved", "first"), job.notify("rejected", "second")]));
   world.work((job) => Promise.race([job.waitFor("rejected"), job.waitFor("approved")]));
   expect(await world.run(job.result())).toBe("first");
+});
+
+test.each([1, 5])("a redrive repeats no step beside a compensated one (%i attempts)", async (attempts) => {
+  await using world = await stepWorld();
+  const { step, run } = world;
+  let isDown = true;
+  const call = () => {
+    if (isDown) throw new Error("down");
+  };
+  world.work(async (job) => {
+    try {
+      const label = step(job, "label", call, once);
+      await Promise.all([label, step(job, "ship", call, { retry: { attempts, backoffMs: 60_000 } })]);
+    } catch (error) {
+      await step(job, "refund", call, once);
+      throw error;
+    }
+  });
+  const job = await world.add("a");
+  await expect(run(job.result())).rejects.toThrow("refund");
+  isDown = false;
+  await run(job.retry());
+  await expect(run(job.result())).rejects.toThrow("one with restart does");
+  expect(world.effects).toEqual(["label", "ship", "refund", "refund"]);
+});
+
+test("a redrive repeats a failed step whose place in a limiter has gone to the next", async () => {
+  await using world = await stepWorld();
+  const { step, run } = world;
+  let isDown = true;
+  const call = () => {
+    if (isDown) throw new Error("down");
+  };
+  world.work((job) => {
+    const first = step(job, "first", call, once);
+    return Promise.all([first, first.catch(() => {}).then(() => step(job, "second"))]);
+  });
+  const job = await world.add("a");
+  await expect(run(job.result())).rejects.toThrow("first");
+  isDown = false;
+  await run(job.retry());
+  await run(job.result());
+  expect(world.effects).toEqual(["first", "first", "second"]);
+});
+
+test("a redriven job does not take the event that a later job with its id has taken", async () => {
+  await using world = await stepWorld({ options: { deduplicationWindowMs: 1_000 } });
+  const { run } = world;
+  let isDown = true;
+  const approvals: unknown[] = [];
+  world.work(async (job) => {
+    await job.step("ask", () => (isDown ? Promise.reject(new Error("down")) : 1), once);
+    approvals.push(await job.waitFor("approved", { timeoutMs: 1_000 }));
+  });
+  await expect(run((await world.add("a")).result())).rejects.toThrow("down");
+  isDown = false;
+  await world.pass(2_000);
+  const second = await world.add("a");
+  await run(second.notify("approved", "for the second"));
+  await run(second.result());
+  await run(world.queue.redrive());
+  await world.pass(5_000);
+  expect(approvals).toEqual(["for the second", undefined]);
+});
+
+test("a job whose suspension fails in a change of leader does not wait for its lock", async () => {
+  await using world = await stepWorld({ brokers: 3 });
+  const { run, varve, cluster } = world;
+  const { leader } = (await run(varve.admin.describeTopic("q"))).partitions[0]!;
+  let runs = 0;
+  world.work(async (job) => {
+    await world.step(job, "a");
+    if (++runs === 2) cluster.kill(leader!);
+    return job.waitFor("go");
+  });
+  const job = await world.add("a");
+  await world.pass(1_000);
+  await run(job.notify("other"));
+  await world.pass(5_000);
+  expect(world.errors).toEqual([expect.objectContaining({ name: "AckError" })]);
+  await run(job.notify("go", 1));
+  expect(await run(job.result({ timeoutMs: 5_000 }))).toBe(1);
 });

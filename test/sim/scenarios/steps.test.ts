@@ -216,6 +216,35 @@ test("a race ends the same way in every delivery", async () => {
   expect(winners).toEqual(["second", "second"]);
 });
 
+test.each(["step", "deadline"])("a branch that awaits other things still wins its race against a %s", async (rival) => {
+  await using world = await stepWorld();
+  const { step } = world;
+  world.work(async (job) => {
+    const quote = step(job, "quote").then(() => world.sleep(50).then(() => "quote"));
+    const other = rival === "step" ? step(job, "other", () => world.sleep(1_000)) : job.sleep("other", 2_000);
+    await step(job, `book ${await Promise.race([quote, other.then(() => "other")])}`);
+    await job.sleep("pause", 5_000);
+  });
+  await world.run((await world.add()).result());
+  expect(world.effects.filter((name) => name.startsWith("book"))).toEqual(["book quote"]);
+});
+
+test("a late call that a deploy has removed holds its job up only briefly", async () => {
+  await using world = await stepWorld();
+  const { step } = world;
+  const slow = (job) => step(job, "slow", () => world.sleep(1_000));
+  const stop = world.work(async (job) => {
+    await Promise.all([slow(job), world.sleep(50).then(() => step(job, "late"))]);
+    await job.sleep("pause", 5_000);
+  });
+  const job = await world.add();
+  await world.pass(2_000);
+  await stop();
+  world.work(async (job) => void [await slow(job), await job.sleep("pause", 5_000)]);
+  await world.run(job.result({ timeoutMs: 20_000 }));
+  expect(world.effects).toEqual(["slow", "late"]);
+});
+
 test("a result is decoded on the first run too", async () => {
   await using world = await stepWorld();
   const seen: unknown[] = [];
@@ -240,6 +269,8 @@ test.each([
   ["a job may have 1000 steps", (job) => Promise.all(Array.from({ length: 1_001 }, (_, at) => job.sleep(`${at}`, 1)))],
   ["still waiting for the same event", (job) => Promise.all([job.waitFor("a"), job.waitFor("a", { name: "b" })])],
   ["the duration of sleep a", (job) => job.sleep("a", "3 days")],
+  ["steps do not nest", (job) => job.step("a", () => job.step("b", () => 1).catch(() => 2))],
+  ["steps do not nest", (job) => job.step("a", async () => [await null, await job.waitFor("b")])],
   ["a string of 1 to 200 characters", (job) => job.step(() => 1)],
 ])("a mistake dead-letters its job at once, past any catch: %s", async (message, handler) => {
   await using world = await stepWorld();
@@ -262,6 +293,56 @@ test("a handler that awaits other things beside a wait is not left asleep", asyn
   expect(world.warnings).toEqual([expect.stringContaining("move it into job.step")]);
   await world.run(job.notify("reply", "yes"));
   expect(await world.run(job.result({ timeoutMs: 2_000 }))).toBe("yes");
+});
+
+test("a handler that was late once holds up neither its later sleeps nor a closing worker", async () => {
+  await using world = await stepWorld();
+  const stop = world.work(async (job) => {
+    const reply = job.waitFor("reply");
+    if (!world.effects.includes("ask")) await world.sleep(20_000);
+    await world.step(job, "ask");
+    await job.sleep("pause", 1_000);
+    await world.step(job, "remind");
+    return reply;
+  });
+  await world.add("a");
+  while (world.effects.length === 0) await world.pass(500);
+  await world.pass(1_500);
+  expect(world.effects).toEqual(["ask", "remind"]);
+  const startMs = world.nowMs();
+  await stop();
+  expect(world.nowMs() - startMs).toBeLessThan(2_000);
+});
+
+test("a worker warns of a limiter that a suspended handler has not released", async () => {
+  await using world = await stepWorld();
+  let limiter: Promise<unknown> = Promise.resolve();
+  world.work((job) => {
+    limiter = limiter.then(() => job.sleep("pause", 1_000));
+    return limiter;
+  });
+  await world.add("a");
+  await world.pass(20_000);
+  expect(world.warnings).toEqual([expect.stringContaining("acquire those inside job.step")]);
+});
+
+test("an invalid event does not discard the result of a step beside its wait", async () => {
+  await using world = await stepWorld({ options: { events: { shipped: z.string() } } });
+  const job = await world.add("a");
+  await world.run((await world.connect()).queue("q", { steps: true }).job("a").notify("shipped", 1));
+  world.work((job) => Promise.all([world.step(job, "charge", () => world.sleep(100)), job.waitFor("shipped")]));
+  await expect(world.run(job.result())).rejects.toThrow("send a valid event");
+  expect(world.effects).toEqual(["charge"]);
+});
+
+test("a wait outlasts the longest delay that a strict retention allows", async () => {
+  await using world = await stepWorld({ config: { "log.retention.strict": true } });
+  world.work((job) => job.waitFor("reply"));
+  const job = await world.add("a");
+  await world.pass(300_000);
+  await world.run(job.notify("reply", "yes"));
+  expect(await world.run(job.result({ timeoutMs: 2_000 }))).toBe("yes");
+  expect(world.errors).toEqual([]);
 });
 
 test("a description leaves out the results that exceed its limit", async () => {

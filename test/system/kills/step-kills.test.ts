@@ -59,6 +59,7 @@ test(`${orderCount} orders are charged once, and refunded exactly if their parce
     await shop.job(id).notify("shipped");
     orders.get(id)!.event = { sentMs, ackedMs: Date.now() };
   }
+  let chargeCalls = 0;
   const workers: ChildProcess[] = [];
   onTestFinished(() => workers.forEach((worker) => void worker.kill("SIGKILL")));
   function replaceWorker(at: number, version: "old" | "new"): void {
@@ -70,6 +71,7 @@ test(`${orderCount} orders are charged once, and refunded exactly if their parce
     worker.on("message", ({ id, name, order, key }: { id: number; name: string; order: string; key: string }) => {
       const { keys } = orders.get(order)!;
       if (name === "charge" && keys.charge.size === 0) parcels.push(ship(order));
+      if (name === "charge") chargeCalls += 1;
       keys[name as keyof typeof keys]?.add(key);
       worker.send({ id, result: key }, () => {});
     });
@@ -117,8 +119,10 @@ test(`${orderCount} orders are charged once, and refunded exactly if their parce
   }
   await Promise.all(Array.from({ length: 16 }, check));
   const refunded = [...orders.values()].filter(({ keys }) => keys.refund.size > 0).length;
-  console.log(`${orderCount} orders, ${refunded} refunded, ${rounds} brokers killed`);
+  console.log(`${orderCount} orders, ${refunded} refunded, ${rounds} brokers killed, ${chargeCalls} calls of charge`);
   expect(wrong).toEqual([]);
+  // A kill may interrupt the 32 steps of each of two workers, and only those run again.
+  expect(chargeCalls).toBeLessThanOrEqual(orderCount + (2 * rounds + 1) * 64);
   expect(refunded).toBeGreaterThan(0);
   expect(refunded).toBeLessThan(orderCount);
   expect(errors).toEqual([]);

@@ -26,6 +26,7 @@ interface LocalPorts<Scoped> extends Pick<Ports, "clock" | "entropy" | "compress
   readonly heap: typeof nodeHeap;
   readonly openTelemetry: () => object | undefined;
   readonly transactionScope: ReturnType<typeof nodeAsyncScope<Scoped>>;
+  readonly stepScope: ReturnType<typeof nodeAsyncScope<(job: unknown) => boolean>>;
 }
 
 /**
@@ -43,5 +44,6 @@ export function localNodePorts<Scoped>(): LocalPorts<Scoped> {
     heap: nodeHeap,
     openTelemetry: registeredOpenTelemetry,
     transactionScope: nodeAsyncScope<Scoped>(),
+    stepScope: nodeAsyncScope(),
   };
 }

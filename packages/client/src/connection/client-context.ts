@@ -23,11 +23,20 @@ export type ClientPorts = Pick<Ports, "clock" | "entropy" | "network" | "compres
    * @internal
    */
   readonly transactionScope?: TransactionScope | undefined;
+  /** Lets a job's call find the step whose function made it. @internal */
+  readonly stepScope?: StepScope | undefined;
   /**
    * Direct calls to the local broker, for a client inside a broker's process. @internal
    */
   readonly localCalls?: BrokersOptions["localCalls"];
 };
+
+/** Makes a running step findable from all asynchronous calls that its function starts. */
+export interface StepScope {
+  /** @param rejectCall ends the step with an error if it belongs to that job, and returns whether it has. */
+  run<Result>(rejectCall: (job: unknown) => boolean, work: () => Result): Result;
+  getStore(): ((job: unknown) => boolean) | undefined;
+}
 
 /** Makes a transaction findable from all asynchronous calls that its callback starts, as `AsyncLocalStorage` does. */
 export interface TransactionScope {

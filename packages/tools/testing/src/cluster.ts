@@ -271,6 +271,7 @@ class ClusterInProcess implements TestCluster {
             hashing: blockingHashing,
             openTelemetry: registeredOpenTelemetry,
             transactionScope: nodeAsyncScope(),
+            stepScope: nodeAsyncScope(),
           },
         },
       ),

@@ -10,6 +10,7 @@ import {
 } from "@varve/client";
 import { encodeUtf8, jobStepsMax } from "@varve/model";
 import { errorText } from "@varve/runtime";
+import { nodeAsyncScope } from "@varve/runtime/node";
 import { realTimers } from "./real-timers.ts";
 
 /** An event that has been sent to a fake job. */
@@ -49,8 +50,10 @@ export class FakeSteps implements JobSteps {
   /** The events that no wait has taken, as a worker would decode them. */
   readonly #events: { readonly name: string; readonly data: unknown }[] = [];
   readonly #timers: { readonly dueMs: number; readonly end: () => void }[] = [];
+  readonly #running = new Set<Call>();
+  /** The step whose function makes a call. */
+  readonly #scope = nodeAsyncScope<Call>();
   #nowMs = 0;
-  #running = 0;
   #isTickPending = false;
 
   constructor(rules: StepRules, job: Pick<StepContext, "idempotencyKey" | "signal">) {
@@ -72,9 +75,10 @@ export class FakeSteps implements JobSteps {
     const call = this.#begin("step", name, undefined);
     const { idempotencyKey: jobKey, signal } = this.#job;
     const idempotencyKey = `${jobKey}:${name.replaceAll(/[^!-$&-~]/gu, encodeURIComponent)}`;
-    this.#running += 1;
+    const attempt = async () => run({ idempotencyKey, attempt: 1, signal });
+    this.#running.add(call);
     try {
-      const result = await (async () => run({ idempotencyKey, attempt: 1, signal }))().catch((error: unknown) => {
+      const result = await (this.#scope?.run(call, attempt) ?? attempt()).catch((error: unknown) => {
         signal.throwIfAborted();
         if (error instanceof OutageError) throw error;
         const { name: type = "Error", message = errorText(error), code, stack } = Object(error);
@@ -84,7 +88,7 @@ export class FakeSteps implements JobSteps {
       call.result = await formats.decodeResult(name, schema, await formats.encodeResult(name, schema, result));
       return call.result;
     } finally {
-      this.#running -= 1;
+      this.#running.delete(call);
       this.#tickSoon();
     }
   };
@@ -110,6 +114,9 @@ export class FakeSteps implements JobSteps {
   };
 
   #begin(kind: Call["kind"], name: string, durationMs: number | undefined): Call {
+    const outer = this.#scope?.getStore();
+    if (outer !== undefined && this.#running.has(outer))
+      throw new Error(`steps do not nest, but the function of step ${JSON.stringify(outer.name)} has called ${kind}`);
     if (this.calls.some((call) => call.kind === kind && call.name === name))
       throw new Error(`the job has two ${kind}s named ${JSON.stringify(name)}; each needs its own name`);
     if (this.calls.length >= jobStepsMax) throw new Error(`a job may have ${jobStepsMax} steps, sleeps and waits`);
@@ -132,7 +139,7 @@ export class FakeSteps implements JobSteps {
     this.#isTickPending = true;
     realTimers.setImmediate(() => {
       this.#isTickPending = false;
-      if (this.#running > 0) return;
+      if (this.#running.size > 0) return;
       const { dueMs, end } = this.#timers.shift()!;
       if (Number.isFinite(dueMs)) this.#nowMs = dueMs;
       end();

@@ -55,6 +55,7 @@ test("a fake job rejects the mistakes that a worker would, and an endless wait",
   await job.step("charge", () => {});
   await expect(job.step("charge", () => {})).rejects.toThrow('two steps named "charge"');
   await expect(job.step("map", () => new Map())).rejects.toThrow("cannot be stored");
+  await expect(job.step("outer", () => job.sleep("inner", 1))).rejects.toThrow("steps do not nest");
   await expect(job.waitFor("lost" as never)).rejects.toThrow('no event named "lost"');
   await expect(job.waitFor("shipped")).rejects.toThrow("pass it to fakeJob in events");
   await expect(fakeJob(orders, { name: "pay", events: [{ name: "shipped", data: 7 as never }] })).rejects.toThrow(

@@ -57,12 +57,13 @@ async function inPartition(registry: QueueRegistry, request: AcknowledgeRequest)
     const { id } = ranges[0]!;
     const queue = registry.loaded(groupId, id) ?? (await registry.get(groupId, id, undefined));
     const now = queue.advance();
-    const outcomes = ranges.map((range) => {
+    const outcomes = ranges.map((given) => {
+      const range = withoutMissedWake(queue, given);
       const failure =
         check(queue, range) ??
         reportFailure(range) ??
         lostJobFailure(queue, range) ??
-        applyOne(queue, memberId, withoutMissedWake(queue, range), now);
+        applyOne(queue, memberId, range, now);
       return failure === undefined ? done : failed(failure);
     });
     await queue.commit();
@@ -86,15 +87,16 @@ function applyOne({ jobs, tracker, throttle }: LoadedQueue, memberId: string, ra
 
 /**
  * Keeps a job with steps ready if it may have missed an event. One that came while the job was running had nothing
- * to wake.
+ * to wake. A job that waits for longer than a delay may last is delivered again, and suspends itself again.
  */
-function withoutMissedWake({ place }: LoadedQueue, range: Acknowledgement): Acknowledgement {
+function withoutMissedWake({ place, source }: LoadedQueue, range: Acknowledgement): Acknowledgement {
   const { action } = range;
   if (action.kind !== "postpone" || action.suspension === undefined) return range;
   const { keyHash, offset, epoch } = action.suspension;
   const { log } = place.partition;
   const isInLog = offset > log.logStart && offset <= log.logEnd && epochBefore(log, offset) === epoch;
-  return isInLog && log.keys?.surelyLacks(keyHash, offset) ? range : { ...range, action: { ...action, delayMs: 0 } };
+  const delayMsMax = isInLog && log.keys?.surelyLacks(keyHash, offset) ? source.delayMsMax : 0;
+  return { ...range, action: { ...action, delayMs: Math.min(action.delayMs, delayMsMax) } };
 }
 
 function check({ source }: LoadedQueue, { firstOffset, lastOffset, action }: Acknowledgement): Failure | undefined {

@@ -45,6 +45,7 @@ function stateOf({ state, job, awaitedPartition }: JobDetails): string {
 function factsOf(details: JobDetails): Readonly<Record<string, string | number | undefined>> {
   const { job, deliveryCount, progress, result } = details;
   const place = (at: JobDetails["position"]) => at && `${at.topic}:${at.partition}:${at.offset}`;
+  const waits = details.isFinished ? undefined : details.steps?.flatMap(waitOf).join("; ") || undefined;
   return {
     name: job?.name,
     id: job?.id,
@@ -52,8 +53,9 @@ function factsOf(details: JobDetails): Readonly<Record<string, string | number |
     "duplicate of": place(details.duplicateOf),
     deliveries: deliveryCount,
     priority: job?.priority || undefined,
-    due: momentOf(details.dueTimeMs),
-    "waits for": details.isFinished ? undefined : details.steps?.flatMap(waitOf).join("; ") || undefined,
+    // A suspended job's own due time may be only a recheck.
+    due: waits === undefined ? momentOf(details.dueTimeMs) : undefined,
+    "waits for": waits,
     expires: momentOf(details.expiryTimeMs),
     ended: momentOf(details.endTimeMs),
     progress: JSON.stringify(progress),

@@ -10,6 +10,7 @@ import { InvalidRecordError, Rejection } from "../../log/typed/errors.ts";
 import { storableResult } from "../../log/typed/job-results.ts";
 import { decodeValue } from "../../log/typed/values.ts";
 import type { JobBatch } from "../settings/work-options.ts";
+import { DroppedHandlers } from "../steps/dropped-handlers.ts";
 import type { StepHost } from "../steps/step-delivery.ts";
 import { StepRun } from "../steps/step-run.ts";
 import type { BatchWork, JoinBatch } from "../worker/batch-call.ts";
@@ -64,7 +65,12 @@ export class NamedHandlers {
     const header = workerHeaders.name;
     this.keys = new WorkerKeys(host);
     this.#mismatches = new SchemaMismatches(host.context);
-    this.#steps = kinds.steps && { keys: host.lookups.keys, formats: kinds.steps, config: this.keys.config };
+    this.#steps = kinds.steps && {
+      keys: host.lookups.keys,
+      formats: kinds.steps,
+      config: this.keys.config,
+      dropped: new DroppedHandlers(host.context),
+    };
     this.#calls = {
       children: (job) => childrenOf(host.lookups, kinds, job),
       pauseKey: (job, key, delayMs) => this.keys.pause(job, key, delayMs),

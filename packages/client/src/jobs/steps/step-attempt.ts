@@ -4,7 +4,7 @@ import { anySignal } from "@varve/runtime";
 import { describeFailure } from "../../base/errors/describe-failure.ts";
 import { OutageError, ProcessingTimeoutError } from "../../base/errors/errors.ts";
 import { causeText } from "../../log/job-records/job.ts";
-import type { StepRequest } from "./step-calls.ts";
+import { nestedCallError, type StepRequest } from "./step-calls.ts";
 import type { StepDelivery } from "./step-delivery.ts";
 import type { NewEntry } from "./step-history.ts";
 import type { StepContext, StoredError } from "./step-types.ts";
@@ -14,9 +14,16 @@ const timeoutGraceMs = 1_000;
 const stackLengthMax = 2_000;
 
 /**
- * @throws what is no fault of the step: the reason of the job's signal, an `OutageError`, or an error of the encoding.
+ * @param follows is stored with a failure.
+ * @throws what a retry of the step cannot fix: the reason of the job's signal, an `OutageError`, a `StepUseError`, or
+ * an error of the encoding.
  */
-export async function attemptStep(delivery: StepDelivery, request: StepRequest, attempt: number): Promise<NewEntry> {
+export async function attemptStep(
+  delivery: StepDelivery,
+  request: StepRequest,
+  attempt: number,
+  follows: number,
+): Promise<NewEntry> {
   const { kind, name, retry, result: schema } = request;
   const entry = { kind, name, attempt, startMs: delivery.nowMs() };
   const ended = await runWithin(delivery, request, attempt);
@@ -28,7 +35,7 @@ export async function attemptStep(delivery: StepDelivery, request: StepRequest, 
   if (ended.error instanceof OutageError) throw ended.error;
   delivery.reportFailure(name, attempt, ended.error);
   const { attempts, backoffMs, backoffMsMax } = await delivery.retryRules(retry);
-  const failure = { ...entry, type: "failure", error: storedErrorOf(ended.error), atMs } as const;
+  const failure = { ...entry, type: "failure", error: storedErrorOf(ended.error), follows, atMs } as const;
   if (attempt >= attempts) return failure;
   return { ...failure, retryAtMs: atMs + Math.min(backoffMs * 2 ** Math.min(attempt - 1, 32), backoffMsMax) };
 }
@@ -49,19 +56,31 @@ function runWithin(
       return signal;
     },
   };
-  return new Promise((resolve) => {
+  return new Promise((resolve, reject) => {
     let error: Error | undefined;
     let timer = ports.clock.setTimer(timeoutMs, () => {
       error = new ProcessingTimeoutError(`step ${JSON.stringify(name)}`, timeoutMs, "timeoutMs");
       timer = ports.clock.setTimer(timeoutGraceMs, () => resolve({ error }));
       timeout.abort(error);
     });
+    let isRunning = true;
+    const rejectCall = (caller: unknown) => {
+      if (caller !== job || !isRunning) return false;
+      const mistake = nestedCallError(name);
+      timer.cancel();
+      timeout.abort(mistake);
+      reject(mistake);
+      return true;
+    };
     const end = (outcome: { result: unknown } | { error: unknown }) => {
+      isRunning = false;
       timer.cancel();
       resolve(error === undefined ? outcome : { error });
     };
     tracing
-      .step(job, name, attempt, () => run(context))
+      .step(job, name, attempt, () =>
+        ports.stepScope ? ports.stepScope.run(rejectCall, () => run(context)) : run(context),
+      )
       .then(
         (result) => end({ result }),
         (thrown: unknown) => end({ error: thrown }),
@@ -70,10 +89,10 @@ function runWithin(
 }
 
 function storedErrorOf(error: unknown): StoredError {
-  const { name, code } = (error ?? {}) as { name?: unknown; code?: unknown };
+  const { name, message, code } = (error ?? {}) as { name?: unknown; message?: unknown; code?: unknown };
   return {
     name: typeof name === "string" ? name.slice(0, 100) : "Error",
-    message: causeText(error),
+    message: causeText(typeof message === "string" ? message : error),
     code: typeof code === "string" ? code.slice(0, 100) : Number.isFinite(code) ? (code as number) : undefined,
     stack: describeFailure(error)?.slice(0, stackLengthMax),
   };

@@ -56,6 +56,11 @@ export function waitRequest(formats: StepFormats, event: string, options: WaitFo
   return { kind: "wait", name, event, durationMs: timeoutMs === undefined ? undefined : durationMs };
 }
 
+export function nestedCallError(outer: string): StepUseError {
+  const problem = `the function of step ${JSON.stringify(outer)} has called step, sleep or waitFor`;
+  return new StepUseError(`${problem}; steps do not nest, so make that call from the handler`);
+}
+
 function check(problem: string | undefined): void {
   if (problem !== undefined) throw new StepUseError(problem);
 }

@@ -8,6 +8,7 @@ import { attemptsOf, textOf } from "../../log/job-records/job-fields.ts";
 import type { KeyCalls } from "../../log/keys/key-calls.ts";
 import type { JobRetryOptions } from "../settings/work-options.ts";
 import type { Lease } from "../worker/lease.ts";
+import type { DroppedHandlers } from "./dropped-handlers.ts";
 import type { StepFormats } from "./step-formats.ts";
 import { type Persist, StepLog } from "./step-log.ts";
 import { StepUseError } from "./step-types.ts";
@@ -16,6 +17,7 @@ import { StepUseError } from "./step-types.ts";
 export interface StepHost {
   readonly keys: KeyCalls;
   readonly formats: StepFormats;
+  readonly dropped: DroppedHandlers;
   /** Returns the queue's settings, or undefined if they cannot be read. */
   readonly config: (job: Job) => Promise<Readonly<Record<string, string | undefined>> | undefined>;
 }

@@ -18,8 +18,9 @@ export type EntryContent =
   /** A sleep or wait is over. `taken` is the order of the event that ended it. */
   | (StepId & { readonly type: "over"; readonly taken?: number | undefined })
   | (StepId & Attempt & { readonly type: "result"; readonly format?: ValueKind | undefined })
-  /** An attempt has failed. Without `retryAtMs`, it was the last. */
-  | (StepId & Attempt & { readonly type: "failure"; readonly error: StoredError; readonly retryAtMs?: number })
+  | (StepId & Attempt & Failure)
+  /** A late call (see `LateCalls`), made `lateMs` after the handler got the outcome with the order `after`. */
+  | (StepId & { readonly type: "called"; readonly after: number; readonly lateMs: number })
   | { readonly type: "event"; readonly name: string }
   /** The handler has made another call since it got the failure with this order, and any earlier one. */
   | { readonly type: "handled"; readonly failure: number }
@@ -31,6 +32,15 @@ export type EntryContent =
 interface Attempt {
   readonly attempt: number;
   readonly startMs: number;
+}
+
+interface Failure {
+  readonly type: "failure";
+  readonly error: StoredError;
+  /** Absent after the last attempt. */
+  readonly retryAtMs?: number;
+  /** The order of the last failure that the handler had got when it called this step; -1 if none. */
+  readonly follows: number;
 }
 
 export type NewEntry = EntryContent & { readonly atMs: number; readonly value?: Uint8Array | null | undefined };
@@ -59,6 +69,8 @@ export class StepHistory {
   readonly steps: Map<string, StepState> = new Map();
   /** By name, in order. */
   readonly events: Map<string, EntryOf<"event">[]> = new Map();
+  /** By {@link keyOf}. */
+  readonly called: Map<string, EntryOf<"called">> = new Map();
   late: EntryOf<"late"> | undefined;
   redriven: EntryOf<"redriven"> | undefined;
   #handled: EntryOf<"handled"> | undefined;
@@ -70,6 +82,7 @@ export class StepHistory {
     if (entry.type === "event") this.#addEvent(entry);
     else if (entry.type === "late") this.late = entry.lateMs > (this.late?.lateMs ?? -1) ? entry : this.late;
     else if (entry.type === "handled") this.#handled = this.isHandled(entry.failure) ? this.#handled : entry;
+    else if (entry.type === "called") getOrInsert(this.called, keyOf(entry), () => entry);
     else if (entry.type === "redriven") this.#redrive(entry);
     else {
       const state = getOrInsert(this.steps, keyOf(entry), (): StepState => ({}));
@@ -86,6 +99,14 @@ export class StepHistory {
     return this.events.get(name)?.filter(({ order }) => order > (this.#taken.get(name) ?? -1)) ?? [];
   }
 
+  /** Forgets an event that another job with the same id has taken, unless this one has taken it too. */
+  dropEvent(order: number): void {
+    for (const [name, events] of this.events) {
+      const pending = this.pendingEvents(name).find((event) => event.order === order);
+      if (pending !== undefined) events.splice(events.indexOf(pending), 1);
+    }
+  }
+
   /** The event that has ended a wait. */
   takenBy({ waiting, last }: StepState): EntryOf<"event"> | undefined {
     if (last?.type !== "over" || waiting?.event === undefined) return undefined;
@@ -100,7 +121,7 @@ export class StepHistory {
   /** The fewest entries that give this state, in order. */
   entries(): Entry[] {
     const steps = [...this.steps.values()].flatMap(({ waiting, last }) => [waiting, last]);
-    const all = [...steps, ...[...this.events.values()].flat(), this.late, this.#handled];
+    const all = [...steps, ...[...this.events.values()].flat(), ...this.called.values(), this.late, this.#handled];
     return all.filter((entry) => entry !== undefined).sort((one, other) => one.order - other.order);
   }
 
@@ -113,14 +134,18 @@ export class StepHistory {
   }
 
   /**
-   * Gives failed steps their attempts again. A failure stays if the handler has acted on it: after a refund, the
-   * parcel must not be shipped after all.
+   * Gives failed steps their attempts again. A failure stays if the handler has acted on it, or on that of a step
+   * beside it: after a refund, the parcel must not be shipped after all.
    */
   #redrive(entry: EntryOf<"redriven">): void {
     const isRepeated = ({ last }: StepState) =>
-      entry.isRestart || (last?.type === "failure" && (last.retryAtMs !== undefined || !this.isHandled(last.order)));
+      entry.isRestart || (last?.type === "failure" && last.follows >= (this.#handled?.failure ?? -1));
     for (const [key] of [...this.steps].filter(([, state]) => isRepeated(state))) this.steps.delete(key);
-    if (entry.isRestart) this.#taken.clear();
+    if (entry.isRestart) {
+      this.#taken.clear();
+      this.called.clear();
+      this.#handled = undefined;
+    }
     this.redriven = entry;
   }
 }

@@ -151,6 +151,7 @@ export class StepLog {
       const own = { order: offset, atMs: timestampMs, value };
       const stored = text === undefined ? undefined : (tryParseJson(text) as (Entry & { job?: string }) | undefined);
       if (stored?.job === this.#tag) this.history.apply({ ...own, ...stored });
+      else if (stored?.type === "over" && stored.taken !== undefined) this.history.dropEvent(stored.taken);
       else if (text === undefined && event !== undefined) this.history.apply({ ...own, type: "event", name: event });
     }
     this.#position = next;

@@ -2,14 +2,16 @@
 // docs/decisions/0077-durable-steps.md has the reasons for its rules.
 
 import { jobDelayMsMax, jobStepsMax, queueHeaders, toFailure } from "@varve/model";
-import { onAbort, turn } from "@varve/runtime";
+import { onAbort, type Timer } from "@varve/runtime";
 import { failureOf, type Job } from "../../log/job-records/job.ts";
 import { expiryOf, textOf } from "../../log/job-records/job-fields.ts";
 import { Ending } from "../worker/lease.ts";
+import { LateCalls } from "./late-calls.ts";
 import { attemptStep } from "./step-attempt.ts";
 import { type StepRequest, sleepRequest, stepRequest, type WaitRequest, waitRequest } from "./step-calls.ts";
+import { StepChanges } from "./step-changes.ts";
 import { StepDelivery, type StepHost } from "./step-delivery.ts";
-import { keyOf, type NewEntry, outcomeOf, type StepState } from "./step-history.ts";
+import { keyOf, type NewEntry, outcomeOf, type StepHistory, type StepState } from "./step-history.ts";
 import { type JobSteps, StepError, StepUseError } from "./step-types.ts";
 import { nextWaitEntries } from "./step-waits.ts";
 
@@ -17,16 +19,24 @@ import { nextWaitEntries } from "./step-waits.ts";
 interface Call extends PromiseWithResolvers<unknown> {
   readonly request: StepRequest | WaitRequest;
   readonly key: string;
+  /** The order of the last failure that the handler had got before this call; -1 if none. */
+  readonly follows: number;
   isRunning: boolean;
   /** The end of an attempt, until it is stored. */
   attempted: NewEntry | undefined;
 }
 
-/** How long a step runs before its worker also watches for the events that the job waits for. */
-const followAfterMs = 20;
+interface Outcome {
+  readonly call: Call;
+  readonly state: StepState;
+  readonly order: number;
+}
+
 /** A suspension that may have interrupted the handler is checked by another delivery after this long. */
 const recheckMs = 60_000;
 const lingerMsMin = 100;
+/** How often a delivery that waits for its handler checks whether its worker is closing. */
+const lingerCheckMs = 1_000;
 const causesMax = 8;
 
 /**
@@ -45,6 +55,8 @@ export class StepRun implements JobSteps {
   #delivery: StepDelivery | undefined;
   readonly #called = new Set<string>();
   readonly #open = new Set<Call>();
+  readonly #lateCalls: LateCalls;
+  readonly #changes = new StepChanges();
   #running = 0;
   /** The order of the last failure that the handler has got; -1 if none. */
   #failure = -1;
@@ -59,12 +71,12 @@ export class StepRun implements JobSteps {
   /** The message of the last failed attempt that is to be retried. */
   #cause: string | undefined;
   #isSuspended = false;
-  #hasChanged = false;
-  #wake: (() => void) | undefined;
+  #watch: Timer | undefined;
 
   constructor(host: StepHost, job: Job) {
     this.#host = host;
     this.#job = job;
+    this.#lateCalls = new LateCalls(host.keys.context.ports.clock);
   }
 
   /** Calls the handler. @returns its result, or an `Ending` if the job is to be suspended or dead-lettered. */
@@ -75,6 +87,7 @@ export class StepRun implements JobSteps {
       (value) => this.#end({ value }),
       (error: unknown) => this.#end({ error }),
     );
+    if (this.#open.size === 0) this.#watchHandler();
     return this.#ended.promise;
   }
 
@@ -98,22 +111,23 @@ export class StepRun implements JobSteps {
     const resolvers = Promise.withResolvers<unknown>();
     // A handler may await its calls one after another. `onError` gets each failed attempt anyway.
     resolvers.promise.catch(() => {});
+    if (this.#host.keys.context.ports.stepScope?.getStore()?.(this.#job)) return resolvers.promise;
     this.#noteActivity("call");
     if (this.#exit !== undefined || this.#isSuspended) return resolvers.promise;
+    const isFirst = this.#delivery === undefined;
+    this.#delivery ??= new StepDelivery(this.#host, this.#job);
     try {
       const request = check();
       const key = keyOf(request);
       this.#checkIsNew(request, key);
       this.#called.add(key);
       this.#handled = this.#failure;
-      this.#open.add({ ...resolvers, request, key, isRunning: false, attempted: undefined });
+      this.#lateCalls.noteCall(request, this.#open.size > 0, this.#delivery.nowMs());
+      this.#open.add({ ...resolvers, request, key, follows: this.#failure, isRunning: false, attempted: undefined });
     } catch (error) {
       this.#halt(error instanceof StepUseError ? error : new StepUseError(toFailure(error).message));
     }
-    if (this.#delivery === undefined) {
-      this.#delivery = new StepDelivery(this.#host, this.#job);
-      this.#serve(this.#delivery).then(this.#ended.resolve, this.#ended.reject);
-    }
+    if (isFirst) this.#serve(this.#delivery).then(this.#ended.resolve, this.#ended.reject);
     return resolvers.promise;
   }
 
@@ -144,7 +158,7 @@ export class StepRun implements JobSteps {
   #halt(error: unknown): void {
     if (!this.#isHalted) this.#exit = { error };
     this.#isHalted = true;
-    this.#changed();
+    this.#changes.note();
   }
 
   /**
@@ -162,17 +176,23 @@ export class StepRun implements JobSteps {
       log.wake({ type: "late", lateMs, atMs: this.#delivery!.nowMs() }).catch(() => {});
     }
     this.#last = { what, atMs };
-    this.#changed();
+    this.#watch?.cancel();
+    this.#changes.note();
   }
 
-  #changed(): void {
-    this.#hasChanged = true;
-    this.#wake?.();
+  #watchHandler(): void {
+    this.#watch?.cancel();
+    this.#watch = this.#host.dropped.watch(this.#job);
+  }
+
+  /** Whether the handler has thrown, or something else has stopped it. No step starts after that. */
+  get #hasFailed(): boolean {
+    return this.#isHalted || (this.#exit !== undefined && "error" in this.#exit);
   }
 
   async #serve(delivery: StepDelivery): Promise<unknown> {
     const { job, lease, log } = delivery;
-    const stopListening = onAbort(job.signal, () => this.#changed());
+    const stopListening = onAbort(job.signal, () => this.#changes.note());
     try {
       lease.owner.pauseTimeout(lease);
       if (expiryOf(job) !== undefined || (textOf(job, queueHeaders.deduplicationMode) ?? "drop") !== "drop")
@@ -197,28 +217,36 @@ export class StepRun implements JobSteps {
 
   /** @returns the job's suspension, or undefined once the handler and its running steps have ended. */
   async #loop(delivery: StepDelivery): Promise<Ending | undefined> {
-    const { job, lease, context } = delivery;
+    const { job, lease, log, context } = delivery;
     const { clock } = context.ports;
     for (;;) {
-      this.#hasChanged = false;
+      this.#changes.clear();
       job.signal.throwIfAborted();
       if (lease.state !== "running") this.#exit ??= await this.#handlerOrNothing(delivery);
-      if (this.#exit === undefined && (await this.#passOn(delivery))) continue;
-      // This precedes a compensation, so that a redrive knows of it even if its result is never stored.
-      if (!delivery.log.history.isHandled(this.#handled)) {
-        await delivery.log.append([{ type: "handled", failure: this.#handled, atMs: delivery.nowMs() }]);
+      const next = this.#exit === undefined ? this.#nextOutcome(log.history) : undefined;
+      const holdMs = next === undefined ? 0 : this.#lateCalls.holdMs(log.history, next.order, this.#called);
+      if (next !== undefined && holdMs === 0) {
+        await this.#passOn(delivery, next).catch((error: unknown) => this.#halt(error));
+        continue;
+      }
+      // These precede the steps that they concern, so that they are known even if no result is ever stored.
+      const notes = this.#hasFailed ? [] : [...this.#lateCalls.missingFrom(log.history)];
+      if (!this.#hasFailed && !log.history.isHandled(this.#handled))
+        notes.push({ type: "handled", failure: this.#handled, atMs: delivery.nowMs() });
+      if (notes.length > 0) {
+        await log.append(notes);
         continue;
       }
       const dueMs = this.#startSteps(delivery);
-      if ((await this.#store(delivery)) || this.#hasChanged) continue;
-      const lingerMs = delivery.log.history.late === undefined ? 0 : 2 * delivery.log.history.late.lateMs + lingerMsMin;
-      const lingersMs = this.#last!.atMs + lingerMs - clock.monotonicMs();
-      if (this.#running > 0)
-        await this.#nextChange(delivery, lease.owner.isLeaving ? undefined : dueMs - delivery.nowMs());
+      if ((await this.#store(delivery)) || this.#changes.isPending) continue;
+      const lingerMs = log.history.late === undefined ? 0 : 2 * log.history.late.lateMs + lingerMsMin;
+      const lingersMs = Math.max(holdMs, this.#last!.atMs + lingerMs - clock.monotonicMs());
+      const wakeMs = Math.min(dueMs - delivery.nowMs(), lingersMs > 0 ? Math.min(lingersMs, lingerCheckMs) : Infinity);
+      if (this.#running > 0) await this.#nextChange(delivery, lease.owner.isLeaving ? undefined : wakeMs);
       else if (this.#exit !== undefined) return undefined;
       else if (this.#open.size === 0) await this.#awaitHandler(delivery);
-      else if (lingersMs > 0) await this.#nextChange(delivery, lingersMs);
-      else return this.#suspend(delivery, dueMs);
+      else if (lingersMs > 0 && !lease.owner.isLeaving) await this.#nextChange(delivery, wakeMs);
+      else return this.#suspend(delivery, lingersMs > 0 ? delivery.nowMs() : dueMs);
     }
   }
 
@@ -233,20 +261,24 @@ export class StepRun implements JobSteps {
   async #awaitHandler(delivery: StepDelivery): Promise<void> {
     const { lease } = delivery;
     lease.owner.restartTimeout(lease);
+    this.#watchHandler();
     await this.#nextChange(delivery);
     lease.owner.pauseTimeout(lease);
   }
 
-  /** Gives the handler the oldest outcome that it waits for, and lets it react. @returns false if there is none. */
-  async #passOn({ log: { history }, formats, context }: StepDelivery): Promise<boolean> {
-    let next: { readonly call: Call; readonly state: StepState; readonly order: number } | undefined;
+  /** The oldest stored outcome that the handler waits for. */
+  #nextOutcome(history: StepHistory): Outcome | undefined {
+    let next: Outcome | undefined;
     for (const call of this.#open) {
       const state = history.steps.get(call.key);
       const order = outcomeOf(state)?.order;
       if (order !== undefined && order < (next?.order ?? Infinity)) next = { call, state: state!, order };
     }
-    if (next === undefined) return false;
-    const { call, state, order } = next;
+    return next;
+  }
+
+  /** Gives the handler an outcome, and lets it react. */
+  async #passOn({ log: { history }, formats }: StepDelivery, { call, state, order }: Outcome): Promise<void> {
     const { request } = call;
     const outcome = state.last!;
     const event = history.takenBy(state);
@@ -254,18 +286,19 @@ export class StepRun implements JobSteps {
     if (outcome.type === "result")
       value = await formats.decodeResult(request.name, (request as StepRequest).result, outcome);
     else if (event !== undefined) value = await formats.decodeEvent(event);
-    if (this.#exit !== undefined) return true;
+    if (this.#exit !== undefined) return;
     this.#open.delete(call);
     this.#noteActivity("outcome");
     if (outcome.type !== "failure") call.resolve(value);
     else {
       this.#failure = Math.max(this.#failure, order);
       const isKept = order < (history.redriven?.order ?? -1);
-      const remark = isKept ? " (a redrive does not repeat it, since later steps have run)" : "";
+      const remark = isKept
+        ? " (a redrive does not repeat it, since later steps may have compensated it; one with restart does)"
+        : "";
       call.reject(new StepError(request.name, outcome.attempt, outcome.error, remark));
     }
-    await turn(context.ports.clock);
-    return true;
+    await this.#lateCalls.noteOutcome(order);
   }
 
   /** Starts the attempts that are due. @returns the Unix time at which the next call is due; Infinity if none is. */
@@ -282,9 +315,9 @@ export class StepRun implements JobSteps {
     for (const call of this.#open) {
       const { request, isRunning, attempted } = call;
       const state = steps.get(call.key);
-      if (this.#isHalted || isRunning || attempted !== undefined || outcomeOf(state) !== undefined) continue;
+      if (this.#hasFailed || isRunning || attempted !== undefined || outcomeOf(state) !== undefined) continue;
       const failure = state?.last?.type === "failure" ? state.last : undefined;
-      // A step that the handler has called runs once even if the handler does not wait for it.
+      // A step that the handler has called runs once even if the handler returns without it.
       if (this.#exit !== undefined && (request.kind !== "step" || failure !== undefined)) continue;
       const dueMs = request.kind === "step" ? (failure?.retryAtMs ?? nowMs) : (state?.waiting?.untilMs ?? Infinity);
       // A closing worker leaves the next step to another.
@@ -299,13 +332,13 @@ export class StepRun implements JobSteps {
     call.isRunning = true;
     this.#running += 1;
     try {
-      call.attempted = await attemptStep(delivery, request, attempt);
+      call.attempted = await attemptStep(delivery, request, attempt, call.follows);
     } catch (error) {
       this.#halt(error);
     }
     call.isRunning = false;
     this.#running -= 1;
-    this.#changed();
+    this.#changes.note();
   }
 
   /** Tries to store what has happened. @returns false if there is nothing to store. */
@@ -322,7 +355,12 @@ export class StepRun implements JobSteps {
       else if (call.request.kind !== "step" && this.#exit === undefined) waits.push(call.request);
     }
     const entries = attempted.map((call) => call.attempted!);
-    if (waits.length > 0) entries.push(...(await nextWaitEntries(delivery, waits)));
+    try {
+      if (waits.length > 0) entries.push(...(await nextWaitEntries(delivery, waits)));
+    } catch (error) {
+      // The results of the running steps are still stored.
+      this.#halt(error);
+    }
     if (entries.length === 0) return false;
     const count = await log.append(entries);
     this.#hasStored ||= count > 0;
@@ -336,35 +374,18 @@ export class StepRun implements JobSteps {
 
   /** The step may then be due again. */
   #dropAttempt(call: Call): void {
-    if (call.attempted !== undefined) this.#changed();
+    if (call.attempted !== undefined) this.#changes.note();
     call.attempted = undefined;
   }
 
-  /** Waits until the handler, a step or the job's signal has news, an awaited event may have come, or the time is up. */
-  async #nextChange({ context, log }: StepDelivery, timeoutMs = Number.POSITIVE_INFINITY): Promise<void> {
-    const { clock } = context.ports;
-    const { promise, resolve } = Promise.withResolvers<void>();
-    let poll: { readonly stop: AbortController; readonly ended: Promise<void> } | undefined;
-    const follow = () => {
-      const stop = new AbortController();
-      // After a failed poll, the next append finds the event.
-      poll = { stop, ended: log.follow(stop.signal).then(resolve, () => {}) };
-    };
+  #nextChange(delivery: StepDelivery, timeoutMs?: number): Promise<void> {
     const awaitsEvent = this.#exit === undefined && [...this.#open].some(({ request }) => request.kind === "wait");
-    const timers = [
-      awaitsEvent ? clock.setTimer(followAfterMs, follow) : undefined,
-      timeoutMs < Infinity ? clock.setTimer(Math.min(Math.max(0, timeoutMs), recheckMs), resolve) : undefined,
-    ];
-    this.#wake = resolve;
-    await promise;
-    this.#wake = undefined;
-    for (const timer of timers) timer?.cancel();
-    poll?.stop.abort();
-    await poll?.ended;
+    return this.#changes.next(delivery, awaitsEvent, timeoutMs);
   }
 
   #suspend(delivery: StepDelivery, dueMs: number): Ending {
     this.#isSuspended = true;
+    this.#host.dropped.noteSuspension();
     // A handler that has got an outcome and made no call since may be busy, and its worker may die before it says so.
     const mayBeBusy = this.#last!.what === "outcome" && this.#hasStored;
     const leftMs = dueMs - delivery.nowMs();

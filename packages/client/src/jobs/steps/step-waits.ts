@@ -47,7 +47,10 @@ async function firstValid({ formats }: StepDelivery, events: readonly EntryOf<"e
       await formats.decodeEvent(event);
       return event.order;
     } catch (error) {
-      if (!(error instanceof InvalidValueError) || event === events.at(-1)) throw error;
+      if (!(error instanceof InvalidValueError)) throw error;
+      if (event !== events.at(-1)) continue;
+      error.message += "; send a valid event or change the schema, and redrive the job if it is dead-lettered";
+      throw error;
     }
   }
   return undefined;

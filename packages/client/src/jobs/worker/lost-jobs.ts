@@ -63,8 +63,10 @@ export class LostJobs {
 
   ackFailed({ lease: { offset, deliveryCount, grant }, action }: PendingAck, { code }: Failure): void {
     if (action.kind === "renew" || code === "INVALID_RECORD_STATE") return;
+    // A job with steps loses nothing by a needless delivery, so its failed suspension counts as a return.
+    const isReturn = action.kind === "return" || (action.kind === "postpone" && action.suspension !== undefined);
     // A return that timed out may still arrive, and would hit the job's next delivery.
-    if (action.kind === "return" && code !== "REQUEST_TIMED_OUT") this.#due.add(grant.partition);
+    if (isReturn && code !== "REQUEST_TIMED_OUT") this.#due.add(grant.partition);
     else if (this.#unconfirmed.push({ offset, deliveryCount, grant }) > unconfirmedMax)
       this.#unconfirmed.splice(0, unconfirmedMax / 2);
   }
