@@ -211,6 +211,7 @@ test.each([1, 5])("a redrive repeats no step beside a compensated one (%i attemp
   const job = await world.add("a");
   await expect(run(job.result())).rejects.toThrow("refund");
   isDown = false;
+  await world.pass(120_000);
   await run(job.retry());
   await expect(run(job.result())).rejects.toThrow("one with restart does");
   expect(world.effects).toEqual(["label", "ship", "refund", "refund"]);

@@ -27,7 +27,7 @@ export class DroppedHandlers {
       const { topic } = job;
       this.#state = "warned";
       const problem = `a handler has waited for ${warnAfterMs / 1_000} s outside its steps`;
-      const cause = "a job that sleeps, waits or backs off never releases a limiter, lock or connection that it holds";
+      const cause = "it may wait for a limiter, lock or connection that a suspended job holds and never releases";
       this.#context.warn(`queue ${topic}: ${problem}; ${cause}, so acquire those inside job.step`, { group: topic });
     });
   }

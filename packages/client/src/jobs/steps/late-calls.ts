@@ -5,6 +5,7 @@ import { keyOf, type NewEntry, type StepHistory, type StepId } from "./step-hist
 
 /** How much longer than at first a late call may take, before it counts as removed by a deploy. */
 const patienceMs = 10_000;
+const holdMsMax = 300_000;
 
 /**
  * A call is *late* if the handler makes it while others are open, and not in the turn in which it got an outcome.
@@ -13,6 +14,8 @@ const patienceMs = 10_000;
  */
 export class LateCalls {
   readonly #clock: Clock;
+  /** The monotonic time of the handler's start. When a branch has begun its await cannot be seen. */
+  readonly #startMs: number;
   /** The highest order of an outcome that the handler has got. */
   #passedOrder = -1;
   /** The monotonic time of that, or of the handler's start. */
@@ -23,7 +26,8 @@ export class LateCalls {
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#passedAtMs = clock.monotonicMs();
+    this.#startMs = clock.monotonicMs();
+    this.#passedAtMs = this.#startMs;
   }
 
   /** Resolves after the turn in which the handler reacts to this outcome. */
@@ -36,7 +40,7 @@ export class LateCalls {
   noteCall({ kind, name }: StepId, areOthersOpen: boolean, atMs: number): void {
     if (this.#isTurnLate === undefined) this.#beginTurn(areOthersOpen);
     if (!this.#isTurnLate) return;
-    const lateMs = Math.ceil(this.#clock.monotonicMs() - this.#passedAtMs);
+    const lateMs = Math.ceil(this.#clock.monotonicMs() - this.#startMs);
     this.#unstored.push({ type: "called", kind, name, after: this.#passedOrder, lateMs, atMs });
   }
 
@@ -51,7 +55,7 @@ export class LateCalls {
     let waitMs = 0;
     for (const [key, { after, lateMs }] of called)
       if (after >= this.#passedOrder && after < order && !madeKeys.has(key))
-        waitMs = Math.max(waitMs, 2 * lateMs + patienceMs);
+        waitMs = Math.max(waitMs, Math.min(2 * lateMs + patienceMs, holdMsMax));
     return waitMs && Math.max(0, this.#passedAtMs + waitMs - this.#clock.monotonicMs());
   }
 

@@ -19,7 +19,7 @@ export type EntryContent =
   | (StepId & { readonly type: "over"; readonly taken?: number | undefined })
   | (StepId & Attempt & { readonly type: "result"; readonly format?: ValueKind | undefined })
   | (StepId & Attempt & Failure)
-  /** A late call (see `LateCalls`), made `lateMs` after the handler got the outcome with the order `after`. */
+  /** A late call (see `LateCalls`), made `lateMs` into its delivery, and after the outcome with the order `after`. */
   | (StepId & { readonly type: "called"; readonly after: number; readonly lateMs: number })
   | { readonly type: "event"; readonly name: string }
   /** The handler has made another call since it got the failure with this order, and any earlier one. */
@@ -141,6 +141,12 @@ export class StepHistory {
     const isRepeated = ({ last }: StepState) =>
       entry.isRestart || (last?.type === "failure" && last.follows >= (this.#handled?.failure ?? -1));
     for (const [key] of [...this.steps].filter(([, state]) => isRepeated(state))) this.steps.delete(key);
+    for (const state of this.steps.values()) {
+      if (state.last?.type !== "failure" || state.last.retryAtMs === undefined) continue;
+      // It becomes final, and the handler gets it after the failure that it has acted on.
+      const { retryAtMs: _, ...failure } = state.last;
+      state.last = { ...failure, order: entry.order };
+    }
     if (entry.isRestart) {
       this.#taken.clear();
       this.called.clear();

@@ -292,7 +292,7 @@ export class StepRun implements JobSteps {
     if (outcome.type !== "failure") call.resolve(value);
     else {
       this.#failure = Math.max(this.#failure, order);
-      const isKept = order < (history.redriven?.order ?? -1);
+      const isKept = order <= (history.redriven?.order ?? -1);
       const remark = isKept
         ? " (a redrive does not repeat it, since later steps may have compensated it; one with restart does)"
         : "";
