@@ -56,6 +56,8 @@ export class Product implements ApplicationHost {
   isAddingSite = false;
   /** The simulated time in which every process was paused. */
   skippedMs = 0;
+  /** The `world.nowMs` of the last injected fault. */
+  lastFaultMs: number = Number.NEGATIVE_INFINITY;
   /** Set by the event that injects faults. It stops them until the returned function is called. */
   suspendFaults: () => () => void = () => () => {};
   #site: Site | undefined;

@@ -79,6 +79,7 @@ export const faults: ProductEvent = {
       const kind = other !== undefined && random.chance(0.3) ? "separation" : random.pick(kinds);
       product.note(`${kind} in ${site.name}`);
       world.trace.count(`fault.${kind}`);
+      product.lastFaultMs = world.nowMs;
       if (kind === "separation") separate(context, site, other!);
       else faultsByKind[kind]({ ...context, server: random.pick(site.servers), schedule });
     }

@@ -7,6 +7,8 @@ import type { ProductEvent } from "../event.ts";
 const standard = defaults(serverConfigTable);
 /** The event lasts several times as long as the others, so the workloads write less often meanwhile. */
 const writePauseFactor = 5;
+/** A node that has seen a peer pause extends its silence timeout for a minute. The targets hold for the plain one. */
+const calmMs = 65_000;
 
 export const grayFailure: ProductEvent = {
   name: "gray-failure",
@@ -31,6 +33,7 @@ export const grayFailure: ProductEvent = {
         await product.awaitProgress();
         await product.awaitHealthy(site);
         for (const application of applications) application.writePauseMs *= writePauseFactor;
+        await product.sleep(Math.max(0, product.lastFaultMs + calmMs - world.nowMs));
         await product.delaying(() =>
           holdGrayFailure(
             {
