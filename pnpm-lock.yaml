@@ -234,6 +234,9 @@ catalogs:
     preact:
       specifier: 11.3.0
       version: 11.3.0
+    prom-client:
+      specifier: 15.1.3
+      version: 15.1.3
     publint:
       specifier: 0.3.25
       version: 0.3.25
@@ -450,6 +453,9 @@ importers:
       pg:
         specifier: 'catalog:'
         version: 8.23.1
+      prom-client:
+        specifier: 'catalog:'
+        version: 15.1.3
       rolldown-plugin-dts:
         specifier: 'catalog:'
         version: 0.31.3(rolldown@1.6.0)(typescript@7.1.2)
@@ -5409,6 +5415,10 @@ packages:
     resolution: {integrity: sha512-cdGef/drWFoydD1JsMzuFf8100nZl+GT+yacc2bEced5f9Rjk4z+WtFUTBu9PhOi9j/jfmBPu0mMEY4wIdAF8A==}
     engines: {node: '>= 0.6.0'}
 
+  prom-client@15.1.3:
+    resolution: {integrity: sha512-6ZiOBfCywsD4k1BN9IX0uZhF+tJkV8q8llP64G5Hajs4JOeVLPCwpPVcpXy3BwYiUGgyJzsJJQeOIv7+hDSq8g==}
+    engines: {node: ^16 || ^18 || >=20}
+
   proper-lockfile@4.1.2:
     resolution: {integrity: sha512-TjNPblN4BwAWMXU8s9AEz4JmQxnD1NNL7bNOY/AKUzyamc379FWASUhc/K1pL2noVb+XmZKLL68cjzLsiOAMaA==}
 
@@ -9538,6 +9548,11 @@ snapshots:
   process-warning@5.1.1: {}
 
   process@0.11.10: {}
+
+  prom-client@15.1.3:
+    dependencies:
+      '@opentelemetry/api': 1.10.0
+      tdigest: 0.1.3
 
   proper-lockfile@4.1.2:
     dependencies:

@@ -11,12 +11,13 @@ import { PostgresServer } from "../../test/support/processes/postgres.ts";
 import { Project, root } from "../../test/system/published/project.ts";
 import { createRunDirectory } from "../run-directory.ts";
 import { until } from "../versus/polling.ts";
+import peers from "./package.json" with { type: "json" };
 import { type Engine, handleJob, type JobInput, type Step } from "./step-job.ts";
 
 /** The most jobs that a row runs at once. */
 export const concurrency = 64;
 
-const peerPackages = ["@dbos-inc/dbos-sdk@5.3.0", "@restatedev/restate-sdk@1.18.4", "@restatedev/restate-server@1.8.1"];
+const peerPackages = Object.entries(peers.dependencies).map(([name, version]) => `${name}@${version}`);
 
 /** Installs the peers outside the workspace's dependencies. @returns the `require` that finds them. */
 async function installPeers(): Promise<NodeJS.Require> {

@@ -7,13 +7,14 @@ import { packageOf, partOf, type Rule, sources, type Tree } from "./tree.ts";
 /** Libraries that production code is required to use. */
 const requiredLibraries = ["@grpc/grpc-js", "@grpc/proto-loader", "protobufjs", "level", "pino"];
 
-/** Dependencies of the root that are run, hold types, or are imported by scripts/, which is no package. */
+/** Dependencies of the root that are run, hold types, or are imported by an earlier release or by scripts/. */
 const programs = [
   "node",
   "@biomejs/biome",
   "@types/node",
   "@types/pg",
   "@types/ws",
+  "prom-client",
   "rolldown-plugin-dts",
   "typescript",
   "vitest",

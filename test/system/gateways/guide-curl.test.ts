@@ -1,4 +1,4 @@
-// The README's curl commands work as they are written.
+// The HTTP guide's first curl commands work as they are written.
 
 import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -6,9 +6,9 @@ import { promisify } from "node:util";
 import { startCluster } from "@varve/testing";
 import { expect, test } from "vitest";
 
-test("the README's curl example stores a record and reads it back", async () => {
+test("the HTTP guide's curl example stores a record and reads it back", async () => {
   const [, script] = /```sh\n(curl [^`]+)```/.exec(
-    readFileSync(new URL("../../../README.md", import.meta.url), "utf8"),
+    readFileSync(new URL("../../../docs/http.md", import.meta.url), "utf8"),
   )!;
   await using cluster = await startCluster({ brokers: 3, http: true });
   const commands = script!.replaceAll("localhost:8080", new URL(cluster.httpUrls[0]!).host);
