@@ -7,6 +7,8 @@ const perRoute = "one entry for each topic of `gateway.routes`";
 
 /** By kind of holding, as the census names it. */
 export const boundedCaches: Readonly<Record<string, string>> = {
+  "entries of #indexes in broker/src/queues/records/letter-index.ts":
+    "the least recently used go above `indexBytesMax`",
   "entries of #sequences in broker/src/schedules/outbox.ts": "a new producer id above `sequencesMax`",
   "entries of #addresses in client/src/connection/brokers/coordinator-calls.ts": "cleared at `cachedIdsMax`",
   "entries of #statusAtMs in client/src/connection/brokers/broker-order.ts": "one entry for each current broker",

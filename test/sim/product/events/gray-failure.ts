@@ -30,6 +30,14 @@ export const grayFailure: ProductEvent = {
       product.operate(async () => {
         const { world, site, applications } = product;
         const resumeFaults = product.suspendFaults();
+        // A virus scanner on Windows is a fault too: a file that it holds can stall a healthy node for 2 s.
+        using scanners = new DisposableStack();
+        for (const { node } of site.servers) {
+          const { heldFiles } = node.disk;
+          if (heldFiles === undefined) continue;
+          scanners.adopt(heldFiles.scanChance, (scanChance) => void Object.assign(heldFiles, { scanChance }));
+          heldFiles.scanChance = 0;
+        }
         await product.awaitProgress();
         await product.awaitHealthy(site);
         for (const application of applications) application.writePauseMs *= writePauseFactor;
