@@ -130,9 +130,8 @@ async function checkReadme(npm: Registry): Promise<void> {
     app.write("readme.mts", examplesOf("README.md").join("\n").replace(exampleAddress, bootstrap));
     const output = await app.run("node", "readme.mts");
     assert.match(output, /^on disk: partition [0-2], offset 0\nc42 9\nmailing ada@example\.com\n$/);
-    const requests = readPage("README.md")
-      .match(/^curl (?:.*\\\n)*.*/gm)!
-      .join("\n");
+    // The README's program has a topic of the guide's name.
+    const requests = /```sh\n(curl [^`]+)```/.exec(readPage("docs/http.md"))![1]!.replaceAll("orders", "sales");
     const responses = await app.run("bash", "-ec", requests.replaceAll("localhost:8080", new URL(gatewayUrl).host));
     assert.match(responses, /"key":"c42","value":"\{\\"total\\":19\.90\}"/);
     const commands = readPage("README.md").match(/^varve (?:replay|bench) .*/gm)!;

@@ -25,7 +25,7 @@ const exceptions: readonly RegExp[] = [
  * Closing a socket with unread input sends a reset. h2spec means to count that as a closed connection, but
  * does not recognize the error that current versions of Go return for it.
  */
-const closedByReset = /Connection closed\s+Actual: Error: read .*connection reset by peer/;
+const closedByReset = /Connection closed\s+(?:PING Frame .*\s+)?Actual: Error: read .*connection reset by peer/;
 
 function serve(socket: Socket): void {
   const start = () => {
