@@ -84,9 +84,9 @@ catalog:
   postgres: 4.4.0
   preact: 11.3.0
   # Version 8 rejects or alters a short string with an unpaired surrogate, which stored metadata may hold.
-  # @grpc/proto-loader needs version 7 too.
   # The releases up to 0.5.0, which the upgrade tests run, load it.
   prom-client: 15.1.3
+  # @grpc/proto-loader needs version 7 too.
   protobufjs: 7.6.6
   publint: 0.3.25
   rascal: 21.0.1
