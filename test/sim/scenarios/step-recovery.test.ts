@@ -214,7 +214,7 @@ test.each([1, 5])("a redrive repeats no step beside a compensated one (%i attemp
   await world.pass(120_000);
   await run(job.retry());
   await expect(run(job.result())).rejects.toThrow("one with restart does");
-  expect(world.effects).toEqual(["label", "ship", "refund", "refund"]);
+  expect(world.effects).toEqual(["label", ...Array(attempts).fill("ship"), "refund", "refund"]);
 });
 
 test("a redrive repeats a failed step whose place in a limiter has gone to the next", async () => {

@@ -314,18 +314,6 @@ test("a handler that was late once holds up neither its later sleeps nor a closi
   expect(world.nowMs() - startMs).toBeLessThan(2_000);
 });
 
-test("a worker warns of a limiter that a suspended handler has not released", async () => {
-  await using world = await stepWorld();
-  let limiter: Promise<unknown> = Promise.resolve();
-  world.work((job) => {
-    limiter = limiter.then(() => job.sleep("pause", 1_000));
-    return limiter;
-  });
-  await world.add("a");
-  await world.pass(20_000);
-  expect(world.warnings).toEqual([expect.stringContaining("acquire those inside job.step")]);
-});
-
 test("an invalid event does not discard the result of a step beside its wait", async () => {
   await using world = await stepWorld({ options: { events: { shipped: z.string() } } });
   const job = await world.add("a");

@@ -50,6 +50,8 @@ export class FakeSteps implements JobSteps {
   /** The events that no wait has taken, as a worker would decode them. */
   readonly #events: { readonly name: string; readonly data: unknown }[] = [];
   readonly #timers: { readonly dueMs: number; readonly end: () => void }[] = [];
+  /** Each passes on a step's failure, which waits for the running steps as in a worker. */
+  readonly #failures: (() => void)[] = [];
   readonly #running = new Set<Call>();
   /** The step whose function makes a call. */
   readonly #scope = nodeAsyncScope<Call>();
@@ -78,11 +80,16 @@ export class FakeSteps implements JobSteps {
     const attempt = async () => run({ idempotencyKey, attempt: 1, signal });
     this.#running.add(call);
     try {
-      const result = await (this.#scope?.run(call, attempt) ?? attempt()).catch((error: unknown) => {
+      const result = await (this.#scope?.run(call, attempt) ?? attempt()).catch(async (error: unknown) => {
         signal.throwIfAborted();
         if (error instanceof OutageError) throw error;
         const { name: type = "Error", message = errorText(error), code, stack } = Object(error);
         call.error = message;
+        this.#running.delete(call);
+        await new Promise<void>((end) => {
+          this.#failures.push(end);
+          this.#tickSoon();
+        });
         throw new StepError(name, 1, { name: type, message, code, stack });
       });
       call.result = await formats.decodeResult(name, schema, await formats.encodeResult(name, schema, result));
@@ -133,16 +140,17 @@ export class FakeSteps implements JobSteps {
     });
   }
 
-  /** Ends the next sleep or wait, after the handler has reacted to whatever it has got so far. */
+  /** Passes on the failures, or else ends the next sleep or wait, after the handler has reacted to whatever it has got so far. */
   #tickSoon(): void {
-    if (this.#isTickPending || this.#timers.length === 0) return;
+    if (this.#isTickPending || this.#timers.length + this.#failures.length === 0) return;
     this.#isTickPending = true;
     realTimers.setImmediate(() => {
       this.#isTickPending = false;
       if (this.#running.size > 0) return;
-      const { dueMs, end } = this.#timers.shift()!;
-      if (Number.isFinite(dueMs)) this.#nowMs = dueMs;
-      end();
+      const timer = this.#failures.length === 0 ? this.#timers.shift() : undefined;
+      if (timer !== undefined && Number.isFinite(timer.dueMs)) this.#nowMs = timer.dueMs;
+      timer?.end();
+      for (const end of this.#failures.splice(0)) end();
       this.#tickSoon();
     });
   }

@@ -50,6 +50,16 @@ test("a race on a fake job has the winner that it would have in a worker", async
   expect(await Promise.race([sleep("d", dayMs), job.step("slow", slow)])).toBe("step");
 });
 
+test("a failure on a fake job waits for the steps beside it, as in a worker", async () => {
+  const job = await fakeJob(orders, { name: "pay" });
+  const done: string[] = [];
+  const slow = (name: string) =>
+    job.step(name, () => new Promise((end) => setTimeout(end, 5))).then(() => done.push(name));
+  const both = Promise.all([job.step("a", () => Promise.reject(new Error("down"))), slow("b").then(() => slow("c"))]);
+  await expect(both).rejects.toThrow("down");
+  expect(done).toEqual(["b", "c"]);
+});
+
 test("a fake job rejects the mistakes that a worker would, and an endless wait", async () => {
   const job = await fakeJob(orders, { name: "pay" });
   await job.step("charge", () => {});

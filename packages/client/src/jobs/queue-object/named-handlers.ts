@@ -126,7 +126,7 @@ export class NamedHandlers {
     }
     const { name, result, hasResult } = named.kind;
     try {
-      const steps = this.#steps && new StepRun(this.#steps, job);
+      const steps = this.#steps && new StepRun(this.#steps, job, name);
       const decoded = new QueueJob(job, name, data, steps ? { ...this.#calls, steps } : this.#calls);
       const value = await (steps?.run(() => named.handler(decoded)) ?? (join ? join(decoded) : named.handler(decoded)));
       if (value instanceof Ending) return value;

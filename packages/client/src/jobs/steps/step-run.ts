@@ -2,35 +2,22 @@
 // docs/decisions/0077-durable-steps.md has the reasons for its rules.
 
 import { jobDelayMsMax, jobStepsMax, queueHeaders, toFailure } from "@varve/model";
-import { onAbort, type Timer } from "@varve/runtime";
+import { onAbort } from "@varve/runtime";
 import { failureOf, type Job } from "../../log/job-records/job.ts";
-import { expiryOf, textOf } from "../../log/job-records/job-fields.ts";
+import { expiryOf, idOf, textOf } from "../../log/job-records/job-fields.ts";
 import { Ending } from "../worker/lease.ts";
+import { DroppedHandler, type PendingCall } from "./dropped-handler.ts";
+import type { OutsideWait } from "./dropped-handlers.ts";
 import { LateCalls } from "./late-calls.ts";
+import { type Call, OpenCalls, type Outcome } from "./open-calls.ts";
 import { attemptStep } from "./step-attempt.ts";
 import { type StepRequest, sleepRequest, stepRequest, type WaitRequest, waitRequest } from "./step-calls.ts";
 import { StepChanges } from "./step-changes.ts";
 import { StepDelivery, type StepHost } from "./step-delivery.ts";
-import { keyOf, type NewEntry, outcomeOf, type StepHistory, type StepState } from "./step-history.ts";
+import { type NewEntry, outcomeOf, type StepState } from "./step-history.ts";
 import { type JobSteps, StepError, StepUseError } from "./step-types.ts";
 import { nextWaitEntries } from "./step-waits.ts";
-
-/** A call of the handler that has not got its outcome yet. */
-interface Call extends PromiseWithResolvers<unknown> {
-  readonly request: StepRequest | WaitRequest;
-  readonly key: string;
-  /** The order of the last failure that the handler had got before this call; -1 if none. */
-  readonly follows: number;
-  isRunning: boolean;
-  /** The end of an attempt, until it is stored. */
-  attempted: NewEntry | undefined;
-}
-
-interface Outcome {
-  readonly call: Call;
-  readonly state: StepState;
-  readonly order: number;
-}
+import { warnOfLateHandler, warnOfSkippedCall } from "./step-warnings.ts";
 
 /** A suspension that may have interrupted the handler is checked by another delivery after this long. */
 const recheckMs = 60_000;
@@ -41,27 +28,23 @@ const causesMax = 8;
 
 /**
  * The handler runs from its start in each delivery. One loop serves its calls, and in each round does the first of
- * these that it can: pass on the oldest stored outcome, start steps, store entries, wait for a running step, or
+ * these that it can: pass on the next stored outcome, start steps, store entries, wait for a running step, or
  * suspend the job.
  *
- * Invariant: the handler gets only stored outcomes, in the order of the log. So each delivery takes the same path.
- * Anything else that ends a delivery leaves the handler's promises pending, so that no `catch` can act on it.
+ * Invariant: while the delivery lasts, the handler gets only stored outcomes, in an order that the log decides. So
+ * each delivery takes the same path. Anything else ends the delivery, and leaves a {@link DroppedHandler}.
  */
 export class StepRun implements JobSteps {
   readonly #host: StepHost;
   readonly #job: Job;
+  readonly #jobName: string;
   readonly #ended = Promise.withResolvers<unknown>();
   /** Undefined until the handler's first call, so that a job without steps reads no log. */
   #delivery: StepDelivery | undefined;
-  readonly #called = new Set<string>();
-  readonly #open = new Set<Call>();
+  readonly #open = new OpenCalls();
   readonly #lateCalls: LateCalls;
   readonly #changes = new StepChanges();
   #running = 0;
-  /** The order of the last failure that the handler has got; -1 if none. */
-  #failure = -1;
-  /** The same at the handler's last call. */
-  #handled = -1;
   /** How the handler has ended, or what has stopped it. No call starts after that. */
   #exit: { readonly value: unknown } | { readonly error: unknown } | undefined;
   #isHalted = false;
@@ -71,11 +54,16 @@ export class StepRun implements JobSteps {
   /** The message of the last failed attempt that is to be retried. */
   #cause: string | undefined;
   #isSuspended = false;
-  #watch: Timer | undefined;
+  #outsideWait: OutsideWait | undefined;
+  /** The calls that came after the handler was stopped, until the delivery ends. */
+  readonly #ignored: PendingCall[] = [];
+  /** Undefined until the delivery has ended. */
+  #dropped: DroppedHandler | undefined;
 
-  constructor(host: StepHost, job: Job) {
+  constructor(host: StepHost, job: Job, jobName: string) {
     this.#host = host;
     this.#job = job;
+    this.#jobName = jobName;
     this.#lateCalls = new LateCalls(host.keys.context.ports.clock);
   }
 
@@ -87,14 +75,14 @@ export class StepRun implements JobSteps {
       (value) => this.#end({ value }),
       (error: unknown) => this.#end({ error }),
     );
-    if (this.#open.size === 0) this.#watchHandler();
+    if (this.#delivery === undefined) this.#beginOutsideWait();
     return this.#ended.promise;
   }
 
-  readonly step: JobSteps["step"] = (name, run, options) => this.#call(() => stepRequest(name, run, options));
-  readonly sleep: JobSteps["sleep"] = (name, durationMs) => this.#call(() => sleepRequest(name, durationMs));
+  readonly step: JobSteps["step"] = (name, run, options) => this.#call("step", () => stepRequest(name, run, options));
+  readonly sleep: JobSteps["sleep"] = (name, durationMs) => this.#call("sleep", () => sleepRequest(name, durationMs));
   readonly waitFor: JobSteps["waitFor"] = (event, options) =>
-    this.#call(() => waitRequest(this.#host.formats, event, options));
+    this.#call("wait", () => waitRequest(this.#host.formats, event, options));
 
   /** An event also ends the delay that a job was added with. The job then waits out the rest. */
   async #ifWokenEarly(): Promise<Ending | undefined> {
@@ -107,44 +95,44 @@ export class StepRun implements JobSteps {
     return new Ending({ kind: "postpone", delayMs: Math.max(0, leftMs()), isUnstarted: true });
   }
 
-  #call(check: () => Call["request"]): Promise<unknown> {
+  #call(kind: Call["request"]["kind"], check: () => Call["request"]): Promise<unknown> {
     const resolvers = Promise.withResolvers<unknown>();
     // A handler may await its calls one after another. `onError` gets each failed attempt anyway.
     resolvers.promise.catch(() => {});
     if (this.#host.keys.context.ports.stepScope?.getStore()?.(this.#job)) return resolvers.promise;
-    this.#noteActivity("call");
-    if (this.#exit !== undefined || this.#isSuspended) return resolvers.promise;
     const isFirst = this.#delivery === undefined;
+    if (isFirst) this.#host.dropped.noteSteps(this.#jobName);
+    this.#noteActivity("call");
+    if (this.#exit !== undefined || this.#isSuspended) return this.#ignore(kind, resolvers);
     this.#delivery ??= new StepDelivery(this.#host, this.#job);
     try {
       const request = check();
-      const key = keyOf(request);
-      this.#checkIsNew(request, key);
-      this.#called.add(key);
-      this.#handled = this.#failure;
-      this.#lateCalls.noteCall(request, this.#open.size > 0, this.#delivery.nowMs());
-      this.#open.add({ ...resolvers, request, key, follows: this.#failure, isRunning: false, attempted: undefined });
+      this.#open.add(request, resolvers);
+      this.#lateCalls.noteCall(request, this.#open.size > 1, this.#delivery.nowMs());
     } catch (error) {
+      void this.#ignore(kind, resolvers);
       this.#halt(error instanceof StepUseError ? error : new StepUseError(toFailure(error).message));
     }
     if (isFirst) this.#serve(this.#delivery).then(this.#ended.resolve, this.#ended.reject);
     return resolvers.promise;
   }
 
-  #checkIsNew(request: Call["request"], key: string): void {
-    const name = JSON.stringify(request.name);
-    if (this.#called.has(key)) {
-      const remedy = request.kind === "wait" ? "give each its own with the option name" : "in a loop, add the index";
-      throw new StepUseError(`the job has two ${request.kind}s named ${name}; ${remedy}`);
-    }
-    if (request.kind !== "wait") return;
-    for (const { request: other } of this.#open) {
-      if (other.kind !== "wait" || other.event !== request.event) continue;
-      const problem = `wait ${name} began while wait ${JSON.stringify(other.name)} was still waiting for the same event`;
-      throw new StepUseError(
-        `${problem}; give that one a timeoutMs in place of a race, or keep its promise and reuse it`,
-      );
-    }
+  #ignore(kind: Call["request"]["kind"], { promise, reject }: PromiseWithResolvers<unknown>): Promise<unknown> {
+    const call = { key: undefined, isStep: kind === "step", reject };
+    // A handler without steps has ended.
+    if (this.#delivery === undefined && this.#dropped === undefined) this.#drop();
+    if (this.#dropped === undefined) this.#ignored.push(call);
+    else this.#host.dropped.add(this.#dropped, [call]);
+    return promise;
+  }
+
+  #drop(): void {
+    const open = [...this.#open].map(({ key, request, reject }) => ({ key, isStep: request.kind === "step", reject }));
+    const calls = [...open, ...this.#ignored];
+    // A job keeps the whole response that it came in, and the handler has its results decoded.
+    const bytes = (this.#job.value?.buffer.byteLength ?? 0) + 2 * (this.#delivery?.log.valueBytes ?? 0);
+    this.#dropped = new DroppedHandler(idOf(this.#job) ?? this.#job.offset, bytes);
+    if (calls.length > 0) this.#host.dropped.add(this.#dropped, calls);
   }
 
   #end(exit: { readonly value: unknown } | { readonly error: unknown }): void {
@@ -168,21 +156,21 @@ export class StepRun implements JobSteps {
   #noteActivity(what: "call" | "outcome"): void {
     const { context } = this.#host.keys;
     const atMs = context.ports.clock.monotonicMs();
-    if (this.#isSuspended && this.#exit === undefined) {
+    if (this.#isSuspended && this.#exit === undefined && this.#dropped?.reach === undefined) {
       this.#exit = { value: undefined };
-      const { log, lease } = this.#delivery!;
-      lease.owner.reportLateHandler(lease);
+      const { log } = this.#delivery!;
+      warnOfLateHandler(this.#delivery!);
       const lateMs = Math.ceil(atMs - this.#last!.atMs);
       log.wake({ type: "late", lateMs, atMs: this.#delivery!.nowMs() }).catch(() => {});
     }
     this.#last = { what, atMs };
-    this.#watch?.cancel();
+    if (this.#outsideWait !== undefined) this.#host.dropped.endWait(this.#outsideWait, atMs);
+    this.#outsideWait = undefined;
     this.#changes.note();
   }
 
-  #watchHandler(): void {
-    this.#watch?.cancel();
-    this.#watch = this.#host.dropped.watch(this.#job);
+  #beginOutsideWait(): void {
+    this.#outsideWait ??= this.#host.dropped.beginWait(this.#job, this.#jobName, this.#open.made);
   }
 
   /** Whether the handler has thrown, or something else has stopped it. No step starts after that. */
@@ -199,12 +187,14 @@ export class StepRun implements JobSteps {
         throw new StepUseError("a job with steps can neither expire nor be replaced, since it would end half-way");
       await log.open(delivery.nowMs());
       const suspension = await this.#loop(delivery);
+      if (this.#hasStored && !this.#hasFailed && !lease.owner.isLeaving) warnOfSkippedCall(delivery, this.#open.made);
       if (suspension !== undefined) return suspension;
     } catch (error) {
       this.#halt(error);
       while (this.#running > 0) await this.#nextChange(delivery);
     } finally {
       stopListening();
+      this.#drop();
     }
     // The handler has acknowledged the job itself.
     this.#exit ??= { value: undefined };
@@ -223,22 +213,24 @@ export class StepRun implements JobSteps {
       this.#changes.clear();
       job.signal.throwIfAborted();
       if (lease.state !== "running") this.#exit ??= await this.#handlerOrNothing(delivery);
-      const next = this.#exit === undefined ? this.#nextOutcome(log.history) : undefined;
-      const holdMs = next === undefined ? 0 : this.#lateCalls.holdMs(log.history, next.order, this.#called);
+      const next = this.#exit === undefined ? this.#open.next(log.history) : undefined;
+      const holdMs = next === undefined ? 0 : this.#lateCalls.holdMs(log.history, next.turn, this.#open.made);
       if (next !== undefined && holdMs === 0) {
         await this.#passOn(delivery, next).catch((error: unknown) => this.#halt(error));
         continue;
       }
       // These precede the steps that they concern, so that they are known even if no result is ever stored.
       const notes = this.#hasFailed ? [] : [...this.#lateCalls.missingFrom(log.history)];
-      if (!this.#hasFailed && !log.history.isHandled(this.#handled))
-        notes.push({ type: "handled", failure: this.#handled, atMs: delivery.nowMs() });
+      if (!this.#hasFailed && !log.history.isHandled(this.#open.handled))
+        notes.push({ type: "handled", failure: this.#open.handled, atMs: delivery.nowMs() });
       if (notes.length > 0) {
         await log.append(notes);
         continue;
       }
-      const dueMs = this.#startSteps(delivery);
+      let dueMs = this.#startSteps(delivery, false);
       if ((await this.#store(delivery)) || this.#changes.isPending) continue;
+      // A deadline that has passed comes first, since the handler may then end without these retries.
+      if (dueMs <= delivery.nowMs()) dueMs = this.#startSteps(delivery, true);
       const lingerMs = log.history.late === undefined ? 0 : 2 * log.history.late.lateMs + lingerMsMin;
       const lingersMs = Math.max(holdMs, this.#last!.atMs + lingerMs - clock.monotonicMs());
       const wakeMs = Math.min(dueMs - delivery.nowMs(), lingersMs > 0 ? Math.min(lingersMs, lingerCheckMs) : Infinity);
@@ -261,24 +253,14 @@ export class StepRun implements JobSteps {
   async #awaitHandler(delivery: StepDelivery): Promise<void> {
     const { lease } = delivery;
     lease.owner.restartTimeout(lease);
-    this.#watchHandler();
+    if (this.#exit === undefined) this.#beginOutsideWait();
     await this.#nextChange(delivery);
     lease.owner.pauseTimeout(lease);
   }
 
-  /** The oldest stored outcome that the handler waits for. */
-  #nextOutcome(history: StepHistory): Outcome | undefined {
-    let next: Outcome | undefined;
-    for (const call of this.#open) {
-      const state = history.steps.get(call.key);
-      const order = outcomeOf(state)?.order;
-      if (order !== undefined && order < (next?.order ?? Infinity)) next = { call, state: state!, order };
-    }
-    return next;
-  }
-
   /** Gives the handler an outcome, and lets it react. */
-  async #passOn({ log: { history }, formats }: StepDelivery, { call, state, order }: Outcome): Promise<void> {
+  async #passOn({ log: { history }, formats }: StepDelivery, next: Outcome): Promise<void> {
+    const { call, state, order } = next;
     const { request } = call;
     const outcome = state.last!;
     const event = history.takenBy(state);
@@ -287,11 +269,10 @@ export class StepRun implements JobSteps {
       value = await formats.decodeResult(request.name, (request as StepRequest).result, outcome);
     else if (event !== undefined) value = await formats.decodeEvent(event);
     if (this.#exit !== undefined) return;
-    this.#open.delete(call);
+    this.#open.close(next);
     this.#noteActivity("outcome");
     if (outcome.type !== "failure") call.resolve(value);
     else {
-      this.#failure = Math.max(this.#failure, order);
       const isKept = order <= (history.redriven?.order ?? -1);
       const remark = isKept
         ? " (a redrive does not repeat it, since later steps may have compensated it; one with restart does)"
@@ -302,7 +283,7 @@ export class StepRun implements JobSteps {
   }
 
   /** Starts the attempts that are due. @returns the Unix time at which the next call is due; Infinity if none is. */
-  #startSteps(delivery: StepDelivery): number {
+  #startSteps(delivery: StepDelivery, withRetries: boolean): number {
     const { steps } = delivery.log.history;
     const nowMs = delivery.nowMs();
     let count = steps.size;
@@ -321,8 +302,8 @@ export class StepRun implements JobSteps {
       if (this.#exit !== undefined && (request.kind !== "step" || failure !== undefined)) continue;
       const dueMs = request.kind === "step" ? (failure?.retryAtMs ?? nowMs) : (state?.waiting?.untilMs ?? Infinity);
       // A closing worker leaves the next step to another.
-      if (request.kind !== "step" || dueMs > nowMs || (delivery.lease.owner.isLeaving && this.#exit === undefined))
-        nextMs = Math.min(nextMs, dueMs);
+      const mayStart = (withRetries || failure === undefined) && !(delivery.lease.owner.isLeaving && !this.#exit);
+      if (request.kind !== "step" || dueMs > nowMs || !mayStart) nextMs = Math.min(nextMs, dueMs);
       else void this.#attempt(delivery, call, request, (failure?.attempt ?? 0) + 1);
     }
     return nextMs;
@@ -385,7 +366,6 @@ export class StepRun implements JobSteps {
 
   #suspend(delivery: StepDelivery, dueMs: number): Ending {
     this.#isSuspended = true;
-    this.#host.dropped.noteSuspension();
     // A handler that has got an outcome and made no call since may be busy, and its worker may die before it says so.
     const mayBeBusy = this.#last!.what === "outcome" && this.#hasStored;
     const leftMs = dueMs - delivery.nowMs();

@@ -42,7 +42,7 @@ export interface JobLeasesOptions {
   /** Called when the application fails a running job with `job.release` or `job.reject`. */
   readonly onFailure: (job: Job, cause: unknown) => void;
   readonly onStepFailure: LeaseOwner["reportStepFailure"];
-  readonly onLateHandler: LeaseOwner["reportLateHandler"];
+  readonly warnOnce: LeaseOwner["warnOnce"];
 }
 
 /**
@@ -152,8 +152,8 @@ export class JobLeases implements LeaseOwner {
     this.#options.onStepFailure(job, error);
   }
 
-  reportLateHandler(lease: Lease): void {
-    this.#options.onLateHandler(lease);
+  warnOnce(kind: string, text: () => string): void {
+    this.#options.warnOnce(kind, text);
   }
 
   /** Returns an unstarted job to the queue. If that fails, its lock expires. */

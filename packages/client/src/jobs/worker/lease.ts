@@ -43,8 +43,8 @@ export interface LeaseOwner {
   /** Tells the cluster why a running job cannot go on. Undefined ends the report. */
   reportWait(lease: Lease, error: unknown): void;
   reportStepFailure(job: Job, error: Error): void;
-  /** Warns that a handler went on after its job was suspended. */
-  reportLateHandler(lease: Lease): void;
+  /** Warns, unless the worker has given a warning of this kind. */
+  warnOnce(kind: string, text: () => string): void;
 }
 
 /** Stands in for a handler's result, to end its delivery with another ack than "accept". */

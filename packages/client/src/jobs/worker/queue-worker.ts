@@ -223,7 +223,7 @@ export class QueueWorker {
       onBlocked,
       onFailure: (job, cause) => context.tracing.fail(job, cause),
       onStepFailure: (job, error) => this.onStepFailure(job, error),
-      onLateHandler: (lease) => warnings.lateHandler(lease),
+      warnOnce: (kind, text) => warnings.once(kind, text),
     });
     const { concurrency, prefetch } = this.limits;
     const buffer = new PrefetchBuffer({

@@ -33,9 +33,9 @@ export class WorkerWarnings {
     if (job && this.#context.log.handlerFailed(job, this.#groupId, job.deliveryCount, error)) return;
     const advice = "Later failures are reported only to the onError option.";
     if (error instanceof AckError)
-      this.#once("ack", () => `an ack failed, so its job may run again: ${error.message}. ${advice}`);
+      this.once("ack", () => `an ack failed, so its job may run again: ${error.message}. ${advice}`);
     else
-      this.#once(
+      this.once(
         "handler",
         () => `the handler failed on ${name}. ${advice}\n${describeFailure(error) ?? toFailure(error).message}`,
       );
@@ -44,21 +44,16 @@ export class WorkerWarnings {
   handlerThrew(): void {
     if (!this.retriesAtOnce) return;
     const advice = "catch the error, and call job.release({ delayMs }) or job.reject()";
-    this.#once(
+    this.once(
       "retries",
       () =>
         `the queue has no backoff and no delivery limit, so a job whose handler throws runs again at once, without end; ${advice}`,
     );
   }
 
-  lateHandler({ name }: Lease): void {
-    const problem = `the handler of ${name} awaited something outside a step while it also had a sleep or a wait open`;
-    this.#once("late", () => `${problem}, so that code runs again; move it into job.step`);
-  }
-
   blocked({ name, grant }: Lease, blockedMs: number): void {
     const advice = "so another worker may get the job. Raise lockMs, or move the work to a worker thread";
-    this.#once(
+    this.once(
       "blocked",
       () =>
         `the event loop was blocked for up to ${Math.round(blockedMs)} ms, and the lock on ${name} (lockMs ${grant.lockMs}) was not renewed, ${advice}`,
@@ -67,7 +62,7 @@ export class WorkerWarnings {
 
   returnedAfterTimeout({ name }: Lease): void {
     const advice = "to have it retried, call job.signal.throwIfAborted()";
-    this.#once(
+    this.once(
       "timeout",
       () => `the handler returned after processingTimeoutMs had aborted ${name}, which accepts the job; ${advice}`,
     );
@@ -75,7 +70,7 @@ export class WorkerWarnings {
 
   stuck({ name }: Lease): void {
     const advice = "pass job.signal to whatever it waits for, or raise the timeout";
-    this.#once(
+    this.once(
       "stuck",
       () => `the handler of ${name} ignores its timeout, so its attempt has failed while it still runs; ${advice}`,
     );
@@ -83,12 +78,12 @@ export class WorkerWarnings {
 
   holdEnded({ name }: Lease): void {
     const effect = "so it no longer counts against the limits of its queue and key";
-    this.#once("hold", () => `the handler of ${name} still runs five minutes after its timeout, ${effect}`);
+    this.once("hold", () => `the handler of ${name} still runs five minutes after its timeout, ${effect}`);
   }
 
   abandoned(jobs: number): void {
     const effect = "they return to the queue when their locks expire";
-    this.#once(
+    this.once(
       "abandoned",
       () => `the worker closed while ${jobs} of its jobs were still running and ignored job.signal; ${effect}`,
     );
@@ -96,7 +91,7 @@ export class WorkerWarnings {
 
   isolating({ topic, partition }: QueuePartition): void {
     const cause = `jobs of ${topic}-${partition} have outlived their workers`;
-    this.#once(
+    this.once(
       "isolating",
       () => `${cause}, so this worker runs fewer jobs at a time until they are done or one is found to blame`,
     );
@@ -104,7 +99,7 @@ export class WorkerWarnings {
 
   /** Emits a warning, unless this worker has already emitted one of this kind. */
   report(kind: string, message: string): void {
-    this.#once(kind, () => message);
+    this.once(kind, () => message);
   }
 
   /** Warns of each kind of problem in a heartbeat response that the previous response did not have. */
@@ -115,7 +110,7 @@ export class WorkerWarnings {
     this.#problemKinds = new Set(byKind.keys());
   }
 
-  #once(kind: string, text: () => string): void {
+  once(kind: string, text: () => string): void {
     if (this.#given.has(kind)) return;
     this.#given.add(kind);
     this.#context.warn(`queue ${this.#groupId}: ${text()}`, { group: this.#groupId });
