@@ -1,28 +1,10 @@
-// Steps beside each other, and the limiters, locks and connections that handlers share.
+// Steps that fail beside each other, and handlers that do things outside their steps.
 
-import { StepError } from "@varve/client";
 import { expect, test } from "vitest";
 import { day, stepWorld } from "./step-world.ts";
 
 const once = { retry: { attempts: 1 } };
 const fail = () => Promise.reject(new Error("down"));
-
-/** Runs at most `slots` functions at once, in the order of their calls. */
-function limiterOf(slots: number) {
-  const queue: (() => void)[] = [];
-  const limit = async (run) => {
-    if (limit.free > 0) limit.free -= 1;
-    else await new Promise<void>((resolve) => queue.push(resolve));
-    try {
-      return await run();
-    } finally {
-      if (queue.length > 0) queue.shift()!();
-      else limit.free += 1;
-    }
-  };
-  limit.free = slots;
-  return limit;
-}
 
 test("a failure reaches its catch after the steps beside it, so that all of them are undone", async () => {
   await using world = await stepWorld();
@@ -45,7 +27,7 @@ test("a failure reaches its catch after the steps beside it, so that all of them
   expect(world.effects).toEqual(["flight", "hotel", "hotel", "hotel", "taxi", "cancel taxi", "cancel hotel"]);
 });
 
-test("failures come in the same order in every delivery, and wait for no sleep and no compensation", async () => {
+test("failures come in the same order in every delivery, and wait for no sleep", async () => {
   await using world = await stepWorld();
   const { step } = world;
   const orders: string[][] = [];
@@ -62,7 +44,7 @@ test("failures come in the same order in every delivery, and wait for no sleep a
     await job.sleep("pause", 1_000);
   });
   await world.run((await world.add()).result({ timeoutMs: 10_000 }));
-  const expected = ["short", "a", "b", "undo b", "undo a"];
+  const expected = ["short", "a", "undo a", "b", "undo b"];
   expect(orders).toEqual([expected, expected]);
 });
 
@@ -93,117 +75,58 @@ test("a worker warns of a handler that takes another path", async () => {
   expect(world.warnings).toEqual([expect.stringContaining('has skipped its earlier step "heads"')]);
 });
 
-test.each([
-  { slots: 1, concurrency: 1 },
-  { slots: 3, concurrency: 8 },
-])("a limiter of $slots around failing steps stalls its worker only once", async ({ slots, concurrency }) => {
-  await using world = await stepWorld({ options: { retry: { backoffMs: 100 } } });
-  const { step, run } = world;
-  const limit = limiterOf(slots);
-  const caught = new Set<string>();
-  const handler = async (job) => {
-    try {
-      await limit(() => step(job, "ship", ({ attempt }) => (attempt < 3 ? fail() : world.sleep(10))));
-    } catch {
-      await limit(() => step(job, "refund"));
-      await job.reject(new Error("refunded"));
-    }
-    await job.sleep("pause", 100).catch((error) => caught.add(error.name));
-    return "shipped";
-  };
-  world.work(handler, { concurrency });
-  const jobs = await run(world.queue.addBulk(Array.from({ length: 20 }, () => ({ name: "order", data: null }))));
-  expect(await run(Promise.all(jobs.map((job) => job.result({ timeoutMs: 15_000 }))))).toEqual(
-    jobs.map(() => "shipped"),
-  );
-  expect(world.effects).toEqual(Array(60).fill("ship"));
-  expect(limit.free).toBe(slots);
-  expect([...caught]).toEqual([]);
-  expect(world.warnings).toEqual([
-    expect.stringContaining("outside its steps"),
-    expect.stringContaining("around a step."),
-  ]);
-});
-
-test("a connection that each handler holds around its wait is released", async () => {
+test("a fallback that began after one failure ends before the next failure is compensated", async () => {
   await using world = await stepWorld();
-  const { step, run } = world;
-  const pool = limiterOf(4);
-  world.work((job) =>
-    pool(async () => {
-      try {
-        await step(job, "charge");
-        return await job.waitFor("shipped");
-      } catch (error) {
-        if (error instanceof StepError) await step(job, "refund");
-        throw error;
-      } finally {
-        await world.sleep(20);
-      }
-    }),
-  );
-  const ids = Array.from({ length: 12 }, (_, at) => `${at}`);
-  for (const id of ids) await world.add(id);
-  await world.pass(25_000);
-  expect(world.effects).toEqual(ids.map(() => "charge"));
-  expect(pool.free).toBe(4);
-  for (const id of ids) await run(world.queue.job(id).notify("shipped", id));
-  expect(await run(Promise.all(ids.map((id) => world.queue.job(id).result({ timeoutMs: 2_000 }))))).toEqual(ids);
-  expect(world.errors).toEqual([]);
-  expect(world.warnings).toContainEqual(expect.stringContaining("around a step, sleep or wait"));
-});
-
-test("an unwound handler that catches each error and calls again comes to an end", async () => {
-  await using world = await stepWorld();
-  const limit = limiterOf(1);
-  let calls = 0;
+  const { step } = world;
   world.work(async (job) => {
-    await limit(() => job.step("ship", ({ attempt }) => (attempt < 2 ? fail() : 1))).catch(async () => {
-      for (;;) await job.step(`${++calls}`, fail).catch(() => {});
-    });
+    const flaky = ({ attempt }) => (attempt < 2 ? fail() : "shipped");
+    const ship = step(job, "dhl", fail, once).catch(() => step(job, "ups", flaky));
+    await Promise.all([ship, step(job, "label", fail, once)]).catch(() => step(job, "refund"));
   });
-  await world.run((await world.add()).result({ timeoutMs: 15_000 }));
-  await world.pass(1_000);
-  expect(calls).toBe(1_000);
+  await world.run((await world.add()).result());
+  expect(world.effects).toEqual(["dhl", "label", "ups", "ups", "refund"]);
 });
 
-test.each(["before its wait", "after its wait", "in a job without steps"])(
-  "a handler that is only slow, %s, unwinds no waiting job",
-  async (where) => {
-    await using world = await stepWorld();
-    const { queue, run } = world;
-    const caught: unknown[] = [];
-    const slowIf = (place) => where === place && world.sleep(30_000);
-    async function order(job) {
-      await slowIf("before its wait");
-      await job.waitFor("go").catch((error) => caught.push(error));
-      await slowIf("after its wait");
-    }
-    const worker = queue.work({ order, mail: async () => void (await slowIf("in a job without steps")) });
-    await world.add("waiting");
-    const others = [await world.add("other"), await run(queue.add("mail", null))];
-    await run(others[0]!.notify("go"));
-    await run(Promise.all(others.map((job) => job.result())));
-    worker.close();
-    expect(caught).toEqual([]);
-    expect(world.warnings).toEqual([]);
-  },
-);
-
-test("a query that hangs outside the steps for a minute unwinds only a few handlers, and names them", async () => {
+test("a redrive repeats no failed step that a deadline has overtaken, nor the step beside it", async () => {
   await using world = await stepWorld();
-  const caught: string[] = [];
-  world.work(
-    async (job) => {
-      await world.sleep(job.id!.startsWith("slow") ? 60_000 : 5);
-      await job.waitFor("go").catch(() => caught.push(job.id));
-    },
-    { concurrency: 4 },
-  );
-  for (const id of ["a", "b", "c", "d", "e", "slow 1", "slow 2", "slow 3"]) await world.add(id);
-  await world.pass(70_000);
-  expect(caught).toHaveLength(3);
-  expect(world.warnings).toEqual(caught.map((id) => expect.stringContaining(`handler of job "${id}" gets`)));
-  for (const id of caught) await world.run(world.queue.job(id).notify("go"));
-  await world.run(Promise.all(caught.map((id) => world.queue.job(id).result())));
+  const { step, run } = world;
+  let isDown = true;
+  const call = () => (isDown ? fail() : 1);
+  world.work(async (job) => {
+    const both = [step(job, "ship", call, once), step(job, "label", call, { retry: { backoffMs: 60_000 } })];
+    if (await Promise.race([Promise.all(both), job.sleep("deadline", 10_000)])) return;
+    await step(job, "refund");
+    await step(job, "mail", call, once);
+  });
+  const job = await world.add("a");
+  await world.pass(11_000);
+  expect(world.effects).toEqual(["ship", "label", "refund", "mail"]);
+  await expect(run(job.result())).rejects.toThrow("mail");
+  const count = world.effects.length;
+  isDown = false;
+  await run(job.retry());
+  await run(job.result());
+  expect(world.effects.slice(count)).toEqual(["mail"]);
+});
+
+test.each([1, 4])("a worker of concurrency %i warns of a lock that a dropped handler holds", async (concurrency) => {
+  await using world = await stepWorld();
+  let lock: Promise<unknown> = Promise.resolve();
+  const handler = (job) => {
+    lock = lock.then(() => job.sleep("pause", day));
+    return lock;
+  };
+  for (const id of ["a", "b"]) await world.add(id);
+  world.work(handler, { concurrency });
+  await world.pass(12_000);
+  expect(world.warnings).toEqual([expect.stringContaining("acquire those inside job.step")]);
+});
+
+test("a slow job without steps causes no such warning", async () => {
+  await using world = await stepWorld();
+  const worker = world.queue.work({ order: (job) => job.waitFor("go"), mail: () => world.sleep(30_000) });
+  await world.add("a");
+  await world.run((await world.run(world.queue.add("mail", null))).result());
+  worker.close();
+  expect(world.warnings).toEqual([]);
 });

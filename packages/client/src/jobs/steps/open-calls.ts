@@ -20,7 +20,9 @@ export interface Outcome {
   readonly state: StepState;
   readonly order: number;
   /** Its `order`, or for a failure that has waited for other steps, the last of their orders. */
-  readonly turn: number;
+  readonly position: number;
+  /** Whether the handler may go on to compensate: this is a failure, or a sleep or wait that has overtaken one. */
+  readonly mayCompensate: boolean;
 }
 
 /**
@@ -34,10 +36,8 @@ export class OpenCalls implements Iterable<Call> {
   /** The order of the last failure that the handler had got at its last call; -1 if none. */
   handled = -1;
   readonly #open = new Set<Call>();
-  /** The order of the last failure that the handler has got; -1 if none. */
+  /** The order of the last failure that the handler has got, or of a sleep or wait that has overtaken one; or -1. */
   #failure = -1;
-  /** Failures up to this order have waited already, and so do not wait for each other's compensations. */
-  #released = -1;
 
   get size(): number {
     return this.#open.size;
@@ -58,28 +58,29 @@ export class OpenCalls implements Iterable<Call> {
 
   /** The stored outcome that the handler is to get next. */
   next(history: StepHistory): Outcome | undefined {
-    let next: Outcome | undefined;
     let failure: Outcome | undefined;
+    let other: Outcome | undefined;
     let stepsEnd = -1;
     for (const call of this.#open) {
       const state = history.steps.get(call.key);
       const outcome = outcomeOf(state);
       const order = outcome?.order ?? Number.POSITIVE_INFINITY;
       if (call.request.kind === "step") stepsEnd = Math.max(stepsEnd, order);
-      const isHeld = outcome?.type === "failure" && order > this.#released;
-      if (order >= ((isHeld ? failure : next)?.order ?? Infinity)) continue;
-      if (isHeld) failure = { call, state: state!, order, turn: order };
-      else next = { call, state: state!, order, turn: order };
+      const isFailure = outcome?.type === "failure";
+      if (order >= ((isFailure ? failure : other)?.order ?? Infinity)) continue;
+      const found = { call, state: state!, order, position: order, mayCompensate: isFailure };
+      if (isFailure) failure = found;
+      else other = found;
     }
-    return failure !== undefined && stepsEnd < (next?.order ?? Infinity) ? { ...failure, turn: stepsEnd } : next;
+    if (failure === undefined) return other;
+    if (stepsEnd < (other?.order ?? Infinity)) return { ...failure, position: stepsEnd };
+    return other && { ...other, mayCompensate: other.call.request.kind !== "step" && failure.order < other.order };
   }
 
   /** Notes that the handler gets this outcome. */
-  close({ call, state, order, turn }: Outcome): void {
+  close({ call, order, mayCompensate }: Outcome): void {
     this.#open.delete(call);
-    if (state.last!.type !== "failure") return;
-    this.#failure = Math.max(this.#failure, order);
-    this.#released = Math.max(this.#released, turn);
+    if (mayCompensate) this.#failure = Math.max(this.#failure, order);
   }
 
   #checkIsNew(request: Call["request"], key: string): void {

@@ -141,6 +141,12 @@ export class StepHistory {
     const isRepeated = ({ last }: StepState) =>
       entry.isRestart || (last?.type === "failure" && last.follows >= (this.#handled?.failure ?? -1));
     for (const [key] of [...this.steps].filter(([, state]) => isRepeated(state))) this.steps.delete(key);
+    for (const state of this.steps.values()) {
+      if (state.last?.type !== "failure" || state.last.retryAtMs === undefined) continue;
+      // It becomes final, and the handler gets it after the failure that it has acted on.
+      const { retryAtMs: _, ...failure } = state.last;
+      state.last = { ...failure, order: entry.order };
+    }
     if (entry.isRestart) {
       this.#taken.clear();
       this.called.clear();

@@ -35,8 +35,7 @@ export class StepLog {
   history: StepHistory = new StepHistory();
   /** The most bytes of values that a read of the history keeps. An entry beyond that has an undefined `value`. */
   valueBytesMax: number = Number.POSITIVE_INFINITY;
-  /** The size of the values that have been read or appended. */
-  valueBytes = 0;
+  #valueBytes = 0;
   readonly #calls: KeyCalls;
   readonly #persist: Persist;
   readonly #place: KeyPlace;
@@ -110,7 +109,6 @@ export class StepLog {
       return 0;
     }
     for (const [at, entry] of some.entries()) this.history.apply({ order: next.offset - count + at, ...entry });
-    this.valueBytes += bytes - count * entryBytes;
     this.#position = next;
     return count;
   }
@@ -131,7 +129,7 @@ export class StepLog {
 
   #readFrom(offset: number | undefined): Promise<void> {
     this.history = new StepHistory();
-    this.valueBytes = 0;
+    this.#valueBytes = 0;
     this.#position = offset === undefined ? undefined : { offset: offset as Offset, epoch: uncheckedEpoch };
     return this.#read();
   }
@@ -148,8 +146,8 @@ export class StepLog {
       // A copy, since a value would keep the whole response in memory.
       const record = decodeContent(content.slice(), Number.POSITIVE_INFINITY);
       const [text, event] = [textOf(record, queueHeaders.step), textOf(record, queueHeaders.event)];
-      this.valueBytes += record.value?.length ?? 0;
-      const value = record.value !== null && this.valueBytes > this.valueBytesMax ? undefined : record.value;
+      this.#valueBytes += record.value?.length ?? 0;
+      const value = record.value !== null && this.#valueBytes > this.valueBytesMax ? undefined : record.value;
       const own = { order: offset, atMs: timestampMs, value };
       const stored = text === undefined ? undefined : (tryParseJson(text) as (Entry & { job?: string }) | undefined);
       if (stored?.job === this.#tag) this.history.apply({ ...own, ...stored });

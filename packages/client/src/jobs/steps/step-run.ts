@@ -2,12 +2,10 @@
 // docs/decisions/0077-durable-steps.md has the reasons for its rules.
 
 import { jobDelayMsMax, jobStepsMax, queueHeaders, toFailure } from "@varve/model";
-import { onAbort } from "@varve/runtime";
+import { onAbort, type Timer } from "@varve/runtime";
 import { failureOf, type Job } from "../../log/job-records/job.ts";
-import { expiryOf, idOf, textOf } from "../../log/job-records/job-fields.ts";
+import { expiryOf, textOf } from "../../log/job-records/job-fields.ts";
 import { Ending } from "../worker/lease.ts";
-import { DroppedHandler, type PendingCall } from "./dropped-handler.ts";
-import type { OutsideWait } from "./dropped-handlers.ts";
 import { LateCalls } from "./late-calls.ts";
 import { type Call, OpenCalls, type Outcome } from "./open-calls.ts";
 import { attemptStep } from "./step-attempt.ts";
@@ -31,8 +29,8 @@ const causesMax = 8;
  * these that it can: pass on the next stored outcome, start steps, store entries, wait for a running step, or
  * suspend the job.
  *
- * Invariant: while the delivery lasts, the handler gets only stored outcomes, in an order that the log decides. So
- * each delivery takes the same path. Anything else ends the delivery, and leaves a {@link DroppedHandler}.
+ * Invariant: the handler gets only stored outcomes, in an order that the log decides. So each delivery takes the same
+ * path. Anything else that ends a delivery leaves the handler's promises pending, so that no `catch` can act on it.
  */
 export class StepRun implements JobSteps {
   readonly #host: StepHost;
@@ -54,11 +52,7 @@ export class StepRun implements JobSteps {
   /** The message of the last failed attempt that is to be retried. */
   #cause: string | undefined;
   #isSuspended = false;
-  #outsideWait: OutsideWait | undefined;
-  /** The calls that came after the handler was stopped, until the delivery ends. */
-  readonly #ignored: PendingCall[] = [];
-  /** Undefined until the delivery has ended. */
-  #dropped: DroppedHandler | undefined;
+  #watch: Timer | undefined;
 
   constructor(host: StepHost, job: Job, jobName: string) {
     this.#host = host;
@@ -75,14 +69,14 @@ export class StepRun implements JobSteps {
       (value) => this.#end({ value }),
       (error: unknown) => this.#end({ error }),
     );
-    if (this.#delivery === undefined) this.#beginOutsideWait();
+    if (this.#delivery === undefined) this.#watchHandler();
     return this.#ended.promise;
   }
 
-  readonly step: JobSteps["step"] = (name, run, options) => this.#call("step", () => stepRequest(name, run, options));
-  readonly sleep: JobSteps["sleep"] = (name, durationMs) => this.#call("sleep", () => sleepRequest(name, durationMs));
+  readonly step: JobSteps["step"] = (name, run, options) => this.#call(() => stepRequest(name, run, options));
+  readonly sleep: JobSteps["sleep"] = (name, durationMs) => this.#call(() => sleepRequest(name, durationMs));
   readonly waitFor: JobSteps["waitFor"] = (event, options) =>
-    this.#call("wait", () => waitRequest(this.#host.formats, event, options));
+    this.#call(() => waitRequest(this.#host.formats, event, options));
 
   /** An event also ends the delay that a job was added with. The job then waits out the rest. */
   async #ifWokenEarly(): Promise<Ending | undefined> {
@@ -95,44 +89,24 @@ export class StepRun implements JobSteps {
     return new Ending({ kind: "postpone", delayMs: Math.max(0, leftMs()), isUnstarted: true });
   }
 
-  #call(kind: Call["request"]["kind"], check: () => Call["request"]): Promise<unknown> {
+  #call(check: () => Call["request"]): Promise<unknown> {
     const resolvers = Promise.withResolvers<unknown>();
     // A handler may await its calls one after another. `onError` gets each failed attempt anyway.
     resolvers.promise.catch(() => {});
     if (this.#host.keys.context.ports.stepScope?.getStore()?.(this.#job)) return resolvers.promise;
     const isFirst = this.#delivery === undefined;
-    if (isFirst) this.#host.dropped.noteSteps(this.#jobName);
     this.#noteActivity("call");
-    if (this.#exit !== undefined || this.#isSuspended) return this.#ignore(kind, resolvers);
+    if (this.#exit !== undefined || this.#isSuspended) return resolvers.promise;
     this.#delivery ??= new StepDelivery(this.#host, this.#job);
     try {
       const request = check();
       this.#open.add(request, resolvers);
       this.#lateCalls.noteCall(request, this.#open.size > 1, this.#delivery.nowMs());
     } catch (error) {
-      void this.#ignore(kind, resolvers);
       this.#halt(error instanceof StepUseError ? error : new StepUseError(toFailure(error).message));
     }
     if (isFirst) this.#serve(this.#delivery).then(this.#ended.resolve, this.#ended.reject);
     return resolvers.promise;
-  }
-
-  #ignore(kind: Call["request"]["kind"], { promise, reject }: PromiseWithResolvers<unknown>): Promise<unknown> {
-    const call = { key: undefined, isStep: kind === "step", reject };
-    // A handler without steps has ended.
-    if (this.#delivery === undefined && this.#dropped === undefined) this.#drop();
-    if (this.#dropped === undefined) this.#ignored.push(call);
-    else this.#host.dropped.add(this.#dropped, [call]);
-    return promise;
-  }
-
-  #drop(): void {
-    const open = [...this.#open].map(({ key, request, reject }) => ({ key, isStep: request.kind === "step", reject }));
-    const calls = [...open, ...this.#ignored];
-    // A job keeps the whole response that it came in, and the handler has its results decoded.
-    const bytes = (this.#job.value?.buffer.byteLength ?? 0) + 2 * (this.#delivery?.log.valueBytes ?? 0);
-    this.#dropped = new DroppedHandler(idOf(this.#job) ?? this.#job.offset, bytes);
-    if (calls.length > 0) this.#host.dropped.add(this.#dropped, calls);
   }
 
   #end(exit: { readonly value: unknown } | { readonly error: unknown }): void {
@@ -156,7 +130,7 @@ export class StepRun implements JobSteps {
   #noteActivity(what: "call" | "outcome"): void {
     const { context } = this.#host.keys;
     const atMs = context.ports.clock.monotonicMs();
-    if (this.#isSuspended && this.#exit === undefined && this.#dropped?.reach === undefined) {
+    if (this.#isSuspended && this.#exit === undefined) {
       this.#exit = { value: undefined };
       const { log } = this.#delivery!;
       warnOfLateHandler(this.#delivery!);
@@ -164,13 +138,13 @@ export class StepRun implements JobSteps {
       log.wake({ type: "late", lateMs, atMs: this.#delivery!.nowMs() }).catch(() => {});
     }
     this.#last = { what, atMs };
-    if (this.#outsideWait !== undefined) this.#host.dropped.endWait(this.#outsideWait, atMs);
-    this.#outsideWait = undefined;
+    this.#watch?.cancel();
     this.#changes.note();
   }
 
-  #beginOutsideWait(): void {
-    this.#outsideWait ??= this.#host.dropped.beginWait(this.#job, this.#jobName, this.#open.made);
+  #watchHandler(): void {
+    this.#watch?.cancel();
+    this.#watch = this.#host.dropped.watch(this.#job, this.#jobName);
   }
 
   /** Whether the handler has thrown, or something else has stopped it. No step starts after that. */
@@ -194,7 +168,8 @@ export class StepRun implements JobSteps {
       while (this.#running > 0) await this.#nextChange(delivery);
     } finally {
       stopListening();
-      this.#drop();
+      this.#watch?.cancel();
+      this.#host.dropped.noteDelivery(this.#jobName, this.#open.size > 0);
     }
     // The handler has acknowledged the job itself.
     this.#exit ??= { value: undefined };
@@ -214,7 +189,7 @@ export class StepRun implements JobSteps {
       job.signal.throwIfAborted();
       if (lease.state !== "running") this.#exit ??= await this.#handlerOrNothing(delivery);
       const next = this.#exit === undefined ? this.#open.next(log.history) : undefined;
-      const holdMs = next === undefined ? 0 : this.#lateCalls.holdMs(log.history, next.turn, this.#open.made);
+      const holdMs = next === undefined ? 0 : this.#lateCalls.holdMs(log.history, next.position, this.#open.made);
       if (next !== undefined && holdMs === 0) {
         await this.#passOn(delivery, next).catch((error: unknown) => this.#halt(error));
         continue;
@@ -253,7 +228,7 @@ export class StepRun implements JobSteps {
   async #awaitHandler(delivery: StepDelivery): Promise<void> {
     const { lease } = delivery;
     lease.owner.restartTimeout(lease);
-    if (this.#exit === undefined) this.#beginOutsideWait();
+    if (this.#exit === undefined) this.#watchHandler();
     await this.#nextChange(delivery);
     lease.owner.pauseTimeout(lease);
   }

@@ -14,7 +14,7 @@ export function warnOfSkippedCall({ lease, log }: StepDelivery, made: ReadonlySe
     if (made.has(key)) continue;
     const { kind, name } = (waiting ?? last)!;
     const problem = `the handler of ${lease.name} has skipped its earlier ${kind} ${JSON.stringify(name)}`;
-    const advice = "a query, timer, clock or random value outside a step has changed its path; move that into job.step";
+    const advice = "a query, timer, limiter or random value outside a step has changed its path; move it into job.step";
     lease.owner.warnOnce("skipped", () => `${problem}. Unless a deploy has changed its steps, ${advice}`);
     return;
   }
