@@ -27,6 +27,19 @@ test("a failure reaches its catch after the steps beside it, so that all of them
   expect(world.effects).toEqual(["flight", "hotel", "hotel", "hotel", "taxi", "cancel taxi", "cancel hotel"]);
 });
 
+test("a step that rejects itself is not retried, and the step beside it is undone", async () => {
+  await using world = await stepWorld();
+  const { step } = world;
+  world.work((job) =>
+    Promise.all([
+      step(job, "charge", ({ reject }) => reject(new Error("declined"))),
+      step(job, "hotel", () => world.sleep(500).then(() => world.effects.push("booked"))),
+    ]).catch((error) => step(job, "undo", () => error.message)),
+  );
+  expect(await world.run((await world.add()).result())).toBe('step "charge" failed after 1 attempt: declined');
+  expect(world.effects).toEqual(["charge", "hotel", "booked", "undo"]);
+});
+
 test("failures come in the same order in every delivery, and wait for no sleep", async () => {
   await using world = await stepWorld();
   const { step } = world;

@@ -77,7 +77,10 @@ export class FakeSteps implements JobSteps {
     const call = this.#begin("step", name, undefined);
     const { idempotencyKey: jobKey, signal } = this.#job;
     const idempotencyKey = `${jobKey}:${name.replaceAll(/[^!-$&-~]/gu, encodeURIComponent)}`;
-    const attempt = async () => run({ idempotencyKey, attempt: 1, signal });
+    const reject = (cause: Error) => {
+      throw cause;
+    };
+    const attempt = async () => run({ idempotencyKey, attempt: 1, signal, reject });
     this.#running.add(call);
     try {
       const result = await (this.#scope?.run(call, attempt) ?? attempt()).catch(async (error: unknown) => {

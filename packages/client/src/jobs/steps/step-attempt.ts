@@ -13,6 +13,8 @@ import type { StepContext, StoredError } from "./step-types.ts";
 const timeoutGraceMs = 1_000;
 const stackLengthMax = 2_000;
 
+type Ended = { readonly result: unknown } | { readonly error: unknown; readonly isRejected?: boolean };
+
 /**
  * @param follows is stored with a failure.
  * @throws what a retry of the step cannot fix: the reason of the job's signal, an `OutageError`, a `StepUseError`, or
@@ -36,7 +38,7 @@ export async function attemptStep(
   delivery.reportFailure(name, attempt, ended.error);
   const { attempts, backoffMs, backoffMsMax } = await delivery.retryRules(retry);
   const failure = { ...entry, type: "failure", error: storedErrorOf(ended.error), follows, atMs } as const;
-  if (attempt >= attempts) return failure;
+  if (attempt >= attempts || ended.isRejected) return failure;
   return { ...failure, retryAtMs: atMs + Math.min(backoffMs * 2 ** Math.min(attempt - 1, 32), backoffMsMax) };
 }
 
@@ -44,9 +46,10 @@ function runWithin(
   { job, context: { ports, tracing }, timeoutMs: jobTimeoutMs, idempotencyKey }: StepDelivery,
   { name, run, timeoutMs = jobTimeoutMs }: StepRequest,
   attempt: number,
-): Promise<{ readonly result: unknown } | { readonly error: unknown }> {
+): Promise<Ended> {
   const timeout = new AbortController();
   let signal: AbortSignal | undefined;
+  let isRejected = false;
   const context: StepContext = {
     // Only printable ASCII fits an HTTP header.
     idempotencyKey: `${idempotencyKey}:${name.replaceAll(/[^!-$&-~]/gu, encodeURIComponent)}`,
@@ -54,6 +57,10 @@ function runWithin(
     get signal() {
       signal ??= anySignal([timeout.signal, job.signal]);
       return signal;
+    },
+    reject(cause) {
+      isRejected = true;
+      throw cause;
     },
   };
   return new Promise((resolve, reject) => {
@@ -72,7 +79,7 @@ function runWithin(
       reject(mistake);
       return true;
     };
-    const end = (outcome: { result: unknown } | { error: unknown }) => {
+    const end = (outcome: Ended) => {
       isRunning = false;
       timer.cancel();
       resolve(error === undefined ? outcome : { error });
@@ -83,7 +90,7 @@ function runWithin(
       )
       .then(
         (result) => end({ result }),
-        (thrown: unknown) => end({ error: thrown }),
+        (thrown: unknown) => end({ error: thrown, isRejected }),
       );
   });
 }

@@ -94,9 +94,9 @@ export class StepRun implements JobSteps {
     // A handler may await its calls one after another. `onError` gets each failed attempt anyway.
     resolvers.promise.catch(() => {});
     if (this.#host.keys.context.ports.stepScope?.getStore()?.(this.#job)) return resolvers.promise;
-    const isFirst = this.#delivery === undefined;
     this.#noteActivity("call");
     if (this.#exit !== undefined || this.#isSuspended) return resolvers.promise;
+    const isFirst = this.#delivery === undefined;
     this.#delivery ??= new StepDelivery(this.#host, this.#job);
     try {
       const request = check();

@@ -12,6 +12,8 @@ export interface StepContext {
   readonly attempt: number;
   /** Aborts at the step's timeout, when the job is cancelled by force, and when its lock is lost. */
   readonly signal: AbortSignal;
+  /** Throws `cause`, and makes this attempt the last. It is for a failure that no retry can fix. */
+  readonly reject: (cause: Error) => never;
 }
 
 export interface StepOptions {
