@@ -19,7 +19,7 @@ export interface Outcome {
   readonly call: Call;
   readonly state: StepState;
   readonly order: number;
-  /** Its `order`, or for a failure that has waited for other steps, the last of their orders. */
+  /** The outcome's `order`, or for a failure that has waited for other steps, the last of their orders. */
   readonly position: number;
   /** Whether the handler may go on to compensate: this is a failure, or a sleep or wait that has overtaken one. */
   readonly mayCompensate: boolean;
