@@ -143,7 +143,7 @@ export class FakeSteps implements JobSteps {
     });
   }
 
-  /** Passes on the failures, or else ends the next sleep or wait, after the handler has reacted to whatever it has got so far. */
+  /** Passes on the failures, or else ends the next sleep or wait, once the handler has reacted to its last outcome. */
   #tickSoon(): void {
     if (this.#isTickPending || this.#timers.length + this.#failures.length === 0) return;
     this.#isTickPending = true;
