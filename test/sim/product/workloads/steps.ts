@@ -1,7 +1,8 @@
 // Orders with durable steps: each is charged, may race two quotes, waits for its parcel, and sleeps or is refunded.
-// The event of a parcel comes before its wait, as the job is being suspended, near the deadline, or too late.
+// Some also book a courier beside a step that is declined, and undo that. The event of a parcel comes before its wait,
+// as the job is being suspended, near the deadline, or too late.
 
-import type { QueueJob, SavedJobRef, StepContext, Varve } from "@varve/client";
+import { type QueueJob, type SavedJobRef, type StepContext, StepError, type Varve } from "@varve/client";
 import { featureLevels } from "@varve/model";
 import { sleep } from "@varve/runtime";
 import { Deadlines, enforce, perProcess } from "../deadlines.ts";
@@ -183,7 +184,22 @@ class StepsRun implements WorkloadRun {
     if (parcel === undefined ? wasInTime || order.timeoutMs === longWaitMs : parcel !== value)
       this.#problems.add(`${value}: its wait gave ${parcel}, with an event acknowledged at ${order.notifiedMs}`);
     await (parcel === undefined ? step("refund") : job.sleep("review", 200));
+    if (/[37]$/.test(value)) await this.#compensate(job, order, step);
     this.#ledger.delivered(value);
+  }
+
+  /** The failure must be the same in each delivery, and come after the end of the step beside it. */
+  async #compensate(job: QueueJob, order: Order, step: (name: string) => Promise<unknown>): Promise<void> {
+    let courier: unknown;
+    const declined = job.step("insure", ({ reject }) => reject(new Error(`declined ${++this.#callCount}`)));
+    const booked = step("courier").then((result) => {
+      courier = result;
+    });
+    const failure = await Promise.all([declined, booked]).catch((error: unknown) => error);
+    if (!(failure instanceof StepError) || failure.attempts > 1 || courier === undefined)
+      return void this.#problems.add(`${order.value}: its catch got ${failure}, with the courier ${courier}`);
+    this.#saw(order, "insure", failure.message);
+    await step("cancel courier");
   }
 
   /** Compares an outcome with what earlier deliveries got. */
