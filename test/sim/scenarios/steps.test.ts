@@ -262,6 +262,27 @@ test("a result is decoded on the first run too", async () => {
   expect(seen).toEqual([expected, expected]);
 });
 
+test("a finished job lists the losers of its race as abandoned", async () => {
+  await using world = await stepWorld();
+  world.work((job) => Promise.race([job.sleep("long", day), job.step("ship", fail), job.sleep("short", 100)]));
+  const job = await world.add();
+  await world.run(job.result());
+  const steps = await world.run(job.steps());
+  expect(Object.fromEntries(steps.map(({ name, state, dueTimeMs }) => [name, [state, dueTimeMs]]))).toEqual({
+    long: ["abandoned", undefined],
+    ship: ["abandoned", undefined],
+    short: ["done", undefined],
+  });
+});
+
+test("the duplicate of a waiting job lists that job's wait", async () => {
+  await using world = await stepWorld();
+  world.work((job) => job.waitFor("go"));
+  await world.add("a");
+  await world.pass(1_000);
+  expect(await world.run((await world.add("a")).steps())).toMatchObject([{ name: "go", state: "waiting" }]);
+});
+
 test.each([
   ["two steps named", async (job) => [await job.step("a", () => 1), await job.step("a", () => 2)]],
   ["its result cannot be stored", (job) => job.step("a", () => new Map())],

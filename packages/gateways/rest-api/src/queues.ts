@@ -122,7 +122,9 @@ export const jobStepSchema = object(
       enum: ["step", "sleep", "wait", "event"],
     }),
     name: text(),
-    state: text(undefined, { enum: ["done", "retrying", "failed", "waiting", "timedOut", "pending"] }),
+    state: text("An abandoned one was waiting or retrying when its job ended for good.", {
+      enum: ["done", "retrying", "failed", "waiting", "timedOut", "abandoned", "pending"],
+    }),
     startTimeMs: integer("When the sleep, the wait or the step's last attempt began, or the event was sent."),
   },
   {

@@ -66,9 +66,17 @@ export async function stepsOfJob(
   const status = await job.status(signal);
   const topic = status.position && (await lookups.context.metadata.resolveFresh(status.position.topic, signal));
   const record = topic?.recordLimits?.hasSteps ? await recordOf(job, status, signal) : undefined;
-  return record === undefined
-    ? []
-    : listSteps(lookups.keys, record, events?.formats ?? new StepFormats(group), signal, resultBytesMax);
+  if (record === undefined) return [];
+  const formats = events?.formats ?? new StepFormats(group);
+  const steps = await listSteps(lookups.keys, record, formats, signal, resultBytesMax);
+  // A duplicate lists the steps of another job, and a redrive resumes those of a dead letter.
+  const isOver = status.isFinished && status.duplicateOf === undefined && status.state !== "deadLettered";
+  return isOver ? steps.map(abandonIfOpen) : steps;
+}
+
+function abandonIfOpen(step: JobStep): JobStep {
+  const isOpen = step.state === "waiting" || step.state === "retrying";
+  return isOpen ? { ...step, state: "abandoned", dueTimeMs: undefined } : step;
 }
 
 /** Reads the record of the job, or of the one that runs in its place. It says under which key the steps are. */

@@ -88,7 +88,8 @@ export interface JobStep {
   /** A "wait" is a call of `waitFor`. An "event" has arrived, but no wait has taken it. */
   readonly kind: "step" | "sleep" | "wait" | "event";
   readonly name: string;
-  readonly state: "done" | "retrying" | "failed" | "waiting" | "timedOut" | "pending";
+  /** An "abandoned" one was waiting or retrying when its job ended for good, like the loser of a race. */
+  readonly state: "done" | "retrying" | "failed" | "waiting" | "timedOut" | "abandoned" | "pending";
   /** When the sleep, the wait or the step's last attempt began, or the event was sent. Times are Unix milliseconds. */
   readonly startTimeMs: number;
   readonly endTimeMs?: number | undefined;

@@ -16,6 +16,7 @@ const states: Readonly<Record<JobStep["state"], readonly [label: string, tone: T
   failed: ["Failed", "bad"],
   waiting: ["Waiting", "info"],
   timedOut: ["Timed out", "warn"],
+  abandoned: ["Abandoned", "plain"],
   pending: ["Not taken", "plain"],
 };
 
