@@ -20,6 +20,8 @@ const bulkShareMin = 1_024;
  */
 export function* acquireFairly(acquires: readonly PartitionAcquire[], budget: AcquireBudget): Task<void> {
   const isBulk = budget.records >= bulkRecordsMin;
+  for (let at = 0; at < acquires.length; at += 1)
+    acquires[at]!.logEnd = acquires[at]!.queue.place.leadership.highWatermark;
   let level = Number.POSITIVE_INFINITY;
   for (let passes = 0, acquired = -1; budget.records > 0; passes += 1) {
     const open =

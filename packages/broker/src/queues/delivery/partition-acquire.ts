@@ -83,6 +83,11 @@ export class PartitionAcquire {
    * its partitions. `lookAhead` updates it. -Infinity after an error.
    */
   priority = 0;
+  /**
+   * The high watermark when the request began to choose jobs. It waits for no read of later records: while senders
+   * are faster than a read, there would always be another.
+   */
+  logEnd = 0;
   readonly selection: Selection;
   readonly #request: AcquireRequest;
   readonly #clock: Clock;
@@ -165,14 +170,14 @@ export class PartitionAcquire {
    * sets `priority`.
    */
   *lookAhead(budget: AcquireBudget): Task<void> {
-    const { queue } = this;
+    const { queue, logEnd } = this;
     const { heldCancels } = queue.source;
     this.settings ??= queue.jobs.settings;
     try {
       try {
         heldCancels.prune();
         // This search comes first, since it leaves the cancels that become stable meanwhile to the reads below.
-        for (let step = 0; budget.reads > 0 && heldCancels.hasUnread; step += 1, budget.reads -= 1) {
+        for (let step = 0; budget.reads > 0 && heldCancels.hasUnreadBelow(logEnd); step += 1, budget.reads -= 1) {
           yield heldCancels.step();
           if (step > 1) yield turn(this.#clock);
         }
@@ -195,7 +200,9 @@ export class PartitionAcquire {
       // Only a queue object, whose topic has its name, can cancel in a transaction.
       const { groupId, partition } = queue.place;
       this.#mayMissCancels =
-        budget.reads === 0 && groupId === partition.topicName && (queue.mayHaveUnreadCancels || heldCancels.hasUnread);
+        budget.reads === 0 &&
+        groupId === partition.topicName &&
+        (queue.mayHaveUnreadCancels || heldCancels.hasUnreadBelow(logEnd));
       this.priority = this.#nextPriority(queue.advance());
     } catch (error) {
       this.fail(error);
@@ -260,6 +267,8 @@ export class PartitionAcquire {
         yield asking;
         continue;
       }
+      const isAtEnd = offset === undefined && jobs.head.readOffset >= this.logEnd;
+      if (isAtEnd && budget.acquired > 0 && !jobs.hasCandidates(now, selection.view)) return;
       if (step > 1) yield turn(this.#clock);
       const reading = this.#readFor(offset);
       if (reading !== undefined) yield reading;
@@ -368,13 +377,17 @@ export class PartitionAcquire {
   #readAhead(): Reading | false {
     const { queue } = this;
     const { jobs, source } = queue;
+    if (jobs.head.readOffset >= this.logEnd) return false;
     const now = queue.advance();
     if (queue.canScan && (!jobs.hasCandidates(now, this.selection.view) || this.#nextPriority(now) < 0))
       return this.#read(queue.slowRead, () => queue.scan());
     if (!queue.canReadAhead) return false;
     if (jobs.head.readOffset < Math.max(source.backlogScanner.priorityEnd, source.backlogScanner.cancelEnd))
       return this.#read(queue.slowRead, () => queue.scan({ isAhead: true }));
-    return source.backlogScanner.hasUnread && this.#read(queue.slowBacklogScan, () => source.backlogScanner.step());
+    const scanner = source.backlogScanner;
+    return (
+      scanner.position < this.logEnd && scanner.hasUnread && this.#read(queue.slowBacklogScan, () => scanner.step())
+    );
   }
 
   /**
