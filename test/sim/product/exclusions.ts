@@ -43,7 +43,7 @@ export const exclusions: readonly Exclusion[] = [
     event: "added-partitions",
     workloads: ["keys", "steps"],
     reason: "a key's history must stay in one partition, so a growth fails with POLICY_VIOLATION",
-    error: /POLICY_VIOLATION: .*has key.index, and cannot grow/,
+    error: /POLICY_VIOLATION: .*has (key.index|durable steps), and cannot grow/,
   },
   {
     event: "tiering",

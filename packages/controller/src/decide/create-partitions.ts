@@ -26,6 +26,11 @@ export interface CreatePartitionsRequest {
 export function createPartitions(image: MetadataImage, request: CreatePartitionsRequest): Decision<void> {
   const topic = findTopic(image, { name: request.topicName });
   rejectMirrored(topic);
+  if (topic.config["job.steps"])
+    throw new ClusterError(
+      "POLICY_VIOLATION",
+      `${topic.name} has durable steps, and cannot grow; spread the jobs over several queues`,
+    );
   if (topic.config["key.index"]) {
     const problem = `${topic.name} has key.index, and cannot grow, since each key's history must stay in one partition`;
     throw new ClusterError("POLICY_VIOLATION", `${problem}; copy it to a larger topic with \`varve replay\``);

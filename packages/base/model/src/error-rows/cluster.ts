@@ -247,7 +247,7 @@ export const clusterErrors = {
     retriable: true,
     about: "The client exceeded its memory or rate limit. Back off and retry.",
   },
-  DUPLICATE_RESOURCE: { code: 92, retriable: false, about: "The request lists the same resource twice." },
+  DUPLICATE_RESOURCE: { code: 92, retriable: false, about: "The name or id is taken, or the request repeats it." },
   INCONSISTENT_TOPIC_ID: {
     code: 103,
     retriable: true,

@@ -161,7 +161,7 @@ export class GroupSettings {
     const unset = overruled.map(([key]) => `--unset ${key}`).join(" ");
     this.#warn(
       stored.get("share.policy") === "declared"
-        ? `it keeps the policy that was declared first (${differences}); queue.update() replaces it`
+        ? `it keeps its stored policy (${differences}); queue.update() replaces it`
         : `it keeps what an operator has set (${differences}); varve queue config ${this.#group} ${unset} undoes that`,
     );
   }
