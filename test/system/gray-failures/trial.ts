@@ -113,7 +113,7 @@ export async function runTrial(
   }
   const audit = await load.audit();
   if (audit.lost > 0) violations.push(`${audit.lost} acked records are lost`);
-  if (audit.duplicated > 0) violations.push(`${audit.duplicated} records are stored twice`);
+  if (audit.duplicated > 0) violations.push(`${audit.duplicated} records are stored twice, such as ${audit.duplicate}`);
   return {
     ...audit,
     waits: Object.fromEntries(waits),

@@ -267,6 +267,7 @@ export class Connection implements TcpEvents {
       autoCreateTopics: shared.autoCreateTopics,
       listsInternalTopics: shared.listsInternalTopics,
       firstBatches: shared.firstBatches,
+      sequenceGaps: shared.sequenceGaps,
       missingTopicLog: shared.missingTopicLog,
       clock: shared.clock,
       entropy: shared.entropy,

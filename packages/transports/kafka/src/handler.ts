@@ -5,6 +5,7 @@ import type { Clock, Entropy, Hashing } from "@varve/runtime";
 import type { ClientServices, Session } from "@varve/security";
 import type { FetchSessions } from "./fetch-sessions.ts";
 import type { FirstBatchGuard } from "./handlers/data/first-batch-guard.ts";
+import type { SequenceGaps } from "./handlers/data/sequence-gaps.ts";
 import type { ConnectionLogin } from "./login.ts";
 import type { MissingTopicLog } from "./missing-topic-log.ts";
 import type { ShareSessions } from "./share-sessions.ts";
@@ -22,6 +23,7 @@ export interface ListenerServices {
   readonly autoCreateTopics: () => boolean;
   readonly listsInternalTopics: () => boolean;
   readonly firstBatches: FirstBatchGuard;
+  readonly sequenceGaps: SequenceGaps;
   readonly missingTopicLog: MissingTopicLog;
   readonly clock: Clock;
   readonly entropy: Entropy;

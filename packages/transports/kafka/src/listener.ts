@@ -22,6 +22,7 @@ import type { ConnectionHost } from "./connection-host.ts";
 import { Dispatcher } from "./dispatch.ts";
 import { FetchSessions } from "./fetch-sessions.ts";
 import { FirstBatchGuard } from "./handlers/data/first-batch-guard.ts";
+import { SequenceGaps } from "./handlers/data/sequence-gaps.ts";
 import { defaultKafkaLimits, type KafkaLimits, waitingPoolShareMax } from "./limits.ts";
 import { kafkaMetrics } from "./metrics.ts";
 import { MissingTopicLog } from "./missing-topic-log.ts";
@@ -131,6 +132,7 @@ class KafkaServer implements KafkaListener {
         autoCreateTopics,
         listsInternalTopics,
         firstBatches: new FirstBatchGuard(clock),
+        sequenceGaps: new SequenceGaps(),
         missingTopicLog: new MissingTopicLog(options.logger, clock),
         sendPressure,
         fetchSessions,

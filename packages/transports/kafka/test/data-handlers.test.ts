@@ -87,6 +87,19 @@ test("batches behind a rejected first batch await it until it has been retried",
   expect(calls.map(({ request }) => request.entries[0].awaitsFirstBatch)).toEqual([false, true, true, false, false]);
 });
 
+test("a batch behind a sequence gap is retried once, before the gap is reported", async () => {
+  const { connect, calls } = await startRig();
+  const socket = connect();
+  const [retriable, gap] = ["NOT_LEADER_OR_FOLLOWER", "OUT_OF_ORDER_SEQUENCE_NUMBER"];
+  for (const sequence of [6, 7, 6, 7, 9]) socket.send(Produce, 9, produceOf(batchOf({ sequence })));
+  for (const call of calls) {
+    call.resolve(failed(gap));
+    await tick();
+  }
+  const codes = partitionsOf(socket, Produce, 9).map(({ errorCode }) => errorName(errorCode));
+  expect(codes).toEqual([retriable, retriable, gap, gap, retriable]);
+});
+
 test("an unset max timestamp is computed, but corruption is not covered up", async () => {
   const { connect, calls } = await startRig();
   const [expected, batch] = [1, 2].map(() => batchOf({ timestamps: [1000, 3000, 2000] }));

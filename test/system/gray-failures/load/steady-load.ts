@@ -22,6 +22,8 @@ export interface Audit {
   readonly acked: number;
   readonly lost: number;
   readonly duplicated: number;
+  /** The key of a record that is stored twice, which names its client. */
+  readonly duplicate: string | undefined;
 }
 
 export class SteadyLoad implements AsyncDisposable {
@@ -109,7 +111,8 @@ export class SteadyLoad implements AsyncDisposable {
       readMs = performance.now();
     });
     while (missing.size > 0 && performance.now() - readMs < auditIdleMs) await sleep(100);
-    return { acked: acked.length, lost: missing.size, duplicated: stored.length - new Set(stored).size };
+    const duplicate = stored.toSorted().find((key, at, sorted) => key === sorted[at + 1]);
+    return { acked: acked.length, lost: missing.size, duplicated: stored.length - new Set(stored).size, duplicate };
   }
 
   [Symbol.asyncDispose](): Promise<void> {

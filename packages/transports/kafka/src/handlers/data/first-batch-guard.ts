@@ -67,6 +67,6 @@ function isIdempotent(batch: Uint8Array): boolean {
   return batch.length >= batchHeaderBytes && producerIdOf(batch, 0) >= 0;
 }
 
-function keyOf(partition: string, batch: Uint8Array): string {
+export function keyOf(partition: string, batch: Uint8Array): string {
   return `${partition} ${producerIdOf(batch, 0)} ${producerEpochOf(batch, 0)}`;
 }

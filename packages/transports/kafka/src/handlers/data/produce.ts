@@ -94,10 +94,11 @@ export const produce: Handler<typeof Produce> = {
             logAppendTimeMs: result.appendTimeMs,
             logStartOffset: result.logStart,
           };
-        const { code, message } = result.failure;
+        const failure = context.sequenceGaps.report(`${name || topicId}-${index}`, batch, result.failure);
+        const { code, message } = failure;
         // Closing is the only way to make an acks=0 producer refresh its metadata.
         if (acks === "none") throw new ProtocolError(`a write with acks=0 failed with ${code}: ${message}`);
-        const text = errorText(result.failure);
+        const text = errorText(failure);
         errorTextLength += text.length;
         const errorMessage = errorTextLength <= errorTextLengthMax ? text : null;
         return { index, errorCode: produceError(code, version), errorMessage, baseOffset: -1 };
