@@ -11,7 +11,7 @@ function notify(this: AbortSignal): void {
  * @returns a function that ends the wait.
  */
 export function onAbort(signal: AbortSignal | undefined, callback: () => void): () => void {
-  if (signal === undefined || signal.aborted) return () => {};
+  if (signal === undefined || signal.aborted) return doNothing;
   const callbacks = callbacksBySignal.get(signal) ?? new Set();
   if (callbacks.size === 0) {
     callbacksBySignal.set(signal, callbacks);
@@ -22,3 +22,6 @@ export function onAbort(signal: AbortSignal | undefined, callback: () => void): 
     if (callbacks.delete(callback) && callbacks.size === 0) signal.removeEventListener("abort", notify);
   };
 }
+
+/** A closure inside `onAbort` would keep the callback alive, with all that it refers to. */
+function doNothing(): void {}

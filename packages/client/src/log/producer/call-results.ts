@@ -18,7 +18,9 @@ export class CallResults {
    * @param ended is called once every record has its result, since only then is the call's outcome known.
    */
   constructor(count: number, ended: CallEnded) {
-    this.#results = new Array(count);
+    // Not `new Array`, for the reason given at `Waiter`.
+    this.#results = Array.of();
+    this.#results.length = count;
     this.#pending = count;
     this.#ended = ended;
   }

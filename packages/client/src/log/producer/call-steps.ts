@@ -56,26 +56,20 @@ export class CallSteps {
     const { line } = topic;
     const call = this.#accumulator.lines.newCall(topic);
     const calledMs = ports.clock.wallMs();
-    let hasEnded = false;
-    const end: CallEnded = (error, receipts) => {
-      if (hasEnded) return;
-      hasEnded = true;
-      stopListening();
-      ended(error, receipts);
-    };
     const fail = (error: unknown) => {
       end(error, undefined);
       line.fail(call, error);
     };
     const stopListening = onAbort(signal, () => fail(signal!.reason));
+    const end = endingOnce(ended, stopListening);
     const build = (checked: Checked) => this.#build(request, checked, calledMs, end);
     // The producer's timers and streams serve all callers, so they must not start in this one's trace.
     const untraced = (step: () => void) => tracing.within(undefined, step);
-    call.failed = (error) => end(error, undefined);
     try {
       const checked = andThen(whenDeclared(request, call), (records) => this.#checkJobs(request, records, call));
       if (!(checked instanceof Promise)) call.records = build(checked);
       else {
+        call.failed = (error) => end(error, undefined);
         // This continues in the caller's async context, so the records join its trace.
         const prepare = (ready: Checked) => {
           const records = line.has(call) ? build(ready) : undefined;
@@ -140,6 +134,17 @@ export class CallSteps {
   }
 }
 
+/** The returned function lives until the ack. In the scope of `submit`, it would keep the call's records alive too. */
+function endingOnce(ended: CallEnded, stopListening: () => void): CallEnded {
+  let hasEnded = false;
+  return (error, receipts) => {
+    if (hasEnded) return;
+    hasEnded = true;
+    stopListening();
+    ended(error, receipts);
+  };
+}
+
 /** Returns a call's records once they are encoded and their queue exists. */
 function whenDeclared({ records, declared }: CallRequest, call: SendCall): MaybePromise<readonly ProducerRecord[]> {
   if (declared === undefined) return records;
@@ -157,7 +162,8 @@ function checkedBytesOf(records: readonly ProducerRecord[]): number {
 
 /** Maps a list's records, and names the one for which `convert` throws. A hole counts as an undefined record. */
 function mapNaming<From, To>(list: readonly From[], convert: (entry: From) => To): To[] {
-  const converted: To[] = [];
+  // Not a literal, for the reason given at `Waiter`.
+  const converted = Array.of<To>();
   try {
     for (const entry of list) converted.push(convert(entry));
   } catch (error) {

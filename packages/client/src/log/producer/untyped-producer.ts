@@ -361,11 +361,16 @@ export class UntypedProducer implements AsyncDisposable {
     // The call may fail before anything awaits its records.
     if (request.records instanceof Promise) request.records.catch(() => {});
     request.declared?.catch(() => {});
-    return new Promise((resolve, reject) => {
+    // A closure over `request` would keep its records alive until their ack.
+    const { promise, resolve, reject } = Promise.withResolvers<Receipt[]>();
+    try {
       this.#assertOpen();
       request.options.signal?.throwIfAborted();
       this.#steps.submit(request, (error, receipts) => (receipts === undefined ? reject(error) : resolve(receipts)));
-    });
+    } catch (error) {
+      reject(error);
+    }
+    return promise;
   }
 
   #checkPost(topic: string, settled: Settled | undefined): void {
