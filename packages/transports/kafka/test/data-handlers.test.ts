@@ -91,7 +91,7 @@ test("a batch behind a sequence gap is retried once, before the gap is reported"
   const { connect, calls } = await startRig();
   const socket = connect();
   const [retriable, gap] = ["NOT_LEADER_OR_FOLLOWER", "OUT_OF_ORDER_SEQUENCE_NUMBER"];
-  for (const sequence of [6, 7, 6, 7, 9]) socket.send(Produce, 9, produceOf(batchOf({ sequence })));
+  for (const sequence of [6, 7, 6, 7, 5]) socket.send(Produce, 9, produceOf(batchOf({ sequence })));
   for (const call of calls) {
     call.resolve(failed(gap));
     await tick();

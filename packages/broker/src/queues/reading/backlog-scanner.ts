@@ -58,11 +58,6 @@ export class BacklogScanner {
     return Math.max(this.#position, readOffset) < end;
   }
 
-  /** The offset below which the scanner has searched. */
-  get position(): number {
-    return this.#position;
-  }
-
   /** The offset up to which the queue must read to reach all records that are known to have expired; 0 if none has. */
   expiredEnd(nowMs: number): number {
     return this.#expiries.firstMs <= nowMs ? this.#expiries.end : 0;

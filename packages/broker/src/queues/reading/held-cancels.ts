@@ -45,10 +45,9 @@ export class HeldCancels {
     this.#readOffset = readOffset;
   }
 
-  /** Whether another log read (`step`) may find a committed cancel between the last stable offset and `end`. */
-  hasUnreadBelow(end: number): boolean {
-    if (this.#hasUnsearchedBelow(end)) return true;
-    return this.#candidates.size > 0 && this.#endedProducers().some(([, offsets]) => offsets[0]! < end);
+  /** Whether another log read (`step`) may find a committed record above the last stable offset that cancels a job. */
+  get hasUnread(): boolean {
+    return this.#hasUnsearched || (this.#candidates.size > 0 && this.#endedProducers().length > 0);
   }
 
   /** Whether any committed record above the last stable offset is known to cancel a job. */
@@ -74,7 +73,7 @@ export class HeldCancels {
 
   /**
    * Makes one log read in search of committed records that cancel a job, or waits for the read in progress. Call
-   * only while `hasUnreadBelow`.
+   * only while `hasUnread`.
    * @throws {ClusterError} if the log cannot be read.
    */
   step(): Promise<void> {
@@ -88,9 +87,10 @@ export class HeldCancels {
     return Math.max(this.#position, this.#place.leadership.lastStableOffset);
   }
 
-  #hasUnsearchedBelow(end: number): boolean {
+  get #hasUnsearched(): boolean {
+    const { highWatermark } = this.#place.leadership;
     const { cancelsEnd } = jobHeaderEndsOf(this.#place.leadership);
-    if (this.#searchStart >= Math.min(cancelsEnd, end)) return false;
+    if (this.#searchStart >= Math.min(cancelsEnd, highWatermark)) return false;
     let count = this.#committed.size;
     for (const offsets of this.#candidates.values()) count += offsets.length;
     return count < cancelsMax;
