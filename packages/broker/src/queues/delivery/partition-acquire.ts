@@ -84,8 +84,8 @@ export class PartitionAcquire {
    */
   priority = 0;
   /**
-   * The high watermark when the request began to choose jobs. It waits for no read of later records: while senders
-   * are faster than a read, there would always be another.
+   * The high watermark when the request began to choose jobs. Once it has a job, it turns no later record into one.
+   * That can take a call to the coordinator, during which a steady sender appends the next.
    */
   logEnd = 0;
   readonly selection: Selection;
@@ -103,8 +103,8 @@ export class PartitionAcquire {
   /** How many times the member had reported which jobs it has received, when this request arrived. */
   readonly #listingsAtStart: number;
   /**
-   * Whether this request ran out of log reads before it had searched all unread records, so that one of them may
-   * still cancel a job.
+   * Whether an unread record may still cancel a job, because this request ran out of log reads, or the record came
+   * after its search.
    */
   #mayMissCancels = false;
   #isClosed = false;
@@ -170,39 +170,31 @@ export class PartitionAcquire {
    * sets `priority`.
    */
   *lookAhead(budget: AcquireBudget): Task<void> {
-    const { queue, logEnd } = this;
+    const { queue } = this;
     const { heldCancels } = queue.source;
     this.settings ??= queue.jobs.settings;
     try {
-      try {
-        heldCancels.prune();
-        // This search comes first, since it leaves the cancels that become stable meanwhile to the reads below.
-        for (let step = 0; budget.reads > 0 && heldCancels.hasUnreadBelow(logEnd); step += 1, budget.reads -= 1) {
-          yield heldCancels.step();
-          if (step > 1) yield turn(this.#clock);
-        }
-      } catch (error) {
-        // An unreadable tail of the log holds no job back.
-        failureOf(error);
-      }
-      try {
-        for (let step = 0; budget.reads > 0 && queue.source.hasUnread; step += 1, budget.reads -= 1) {
-          if (step > 1) yield turn(this.#clock);
-          const reading = this.#readAhead();
+      heldCancels.prune();
+      // An unreadable record holds no earlier job back.
+      let canSearchHeld = true;
+      let canRead = true;
+      // A transaction can commit during any read, so this ends only when neither search has anything left.
+      for (let step = 0; budget.reads > 0; step += 1, budget.reads -= 1) {
+        const isHeld: boolean = canSearchHeld && heldCancels.hasUnread;
+        try {
+          const reading = isHeld ? heldCancels.step() : canRead && queue.source.hasUnread && this.#readAhead();
           if (reading === false) break;
           if (reading !== undefined) yield reading;
-          if (queue.slowRead.isPending || queue.slowBacklogScan.isPending) break;
+          canRead &&= isHeld || !(queue.slowRead.isPending || queue.slowBacklogScan.isPending);
+        } catch (error) {
+          failureOf(error);
+          if (isHeld) canSearchHeld = false;
+          else canRead = false;
         }
-      } catch (error) {
-        // The jobs before an unreadable record are still delivered.
-        failureOf(error);
+        // A turn lets more records in, so both searches must be able to catch up before the next.
+        if (step % 3 === 2) yield turn(this.#clock);
       }
-      // Only a queue object, whose topic has its name, can cancel in a transaction.
-      const { groupId, partition } = queue.place;
-      this.#mayMissCancels =
-        budget.reads === 0 &&
-        groupId === partition.topicName &&
-        (queue.mayHaveUnreadCancels || heldCancels.hasUnreadBelow(logEnd));
+      this.#mayMissCancels = budget.reads === 0 && (queue.mayHaveUnreadCancels || heldCancels.hasUnread);
       this.priority = this.#nextPriority(queue.advance());
     } catch (error) {
       this.fail(error);
@@ -239,7 +231,7 @@ export class PartitionAcquire {
           continue;
         }
         if (grown !== undefined && movedKeys.parks(grown, job, cached, now.monotonicMs)) continue;
-        if (this.#mayMissCancels && cached.rules.some(({ key }) => key === queueHeaders.jobId)) return;
+        if (this.#mayMissCancels && this.#isCancellable(cached)) return;
         if (budget.acquired > 0 && this.#fitting(cached, job.offset, 1, budget) === 0) {
           // A few more jobs from another partition would not pay for its state write.
           if (budget.acquired >= bulkRecordsMin) budget.records = 0;
@@ -273,7 +265,15 @@ export class PartitionAcquire {
       const reading = this.#readFor(offset);
       if (reading !== undefined) yield reading;
       if (queue.slowRead.isPending) return;
+      if (offset === undefined)
+        this.#mayMissCancels ||= source.backlogScanner.mayFindCancels || source.heldCancels.hasUnread;
     }
+  }
+
+  /** Only a queue object, whose topic has its name, can cancel in a transaction. */
+  #isCancellable({ rules }: RecordRun): boolean {
+    const { groupId, partition } = this.queue.place;
+    return groupId === partition.topicName && rules.some(({ key }) => key === queueHeaders.jobId);
   }
 
   /** Lets the pool reuse the buffers of the acquired records, which must not be read afterwards. */
@@ -377,17 +377,21 @@ export class PartitionAcquire {
   #readAhead(): Reading | false {
     const { queue } = this;
     const { jobs, source } = queue;
-    if (jobs.head.readOffset >= this.logEnd) return false;
+    const scanner = source.backlogScanner;
+    const { readOffset } = jobs.head;
     const now = queue.advance();
-    if (queue.canScan && (!jobs.hasCandidates(now, this.selection.view) || this.#nextPriority(now) < 0))
+    if (
+      queue.canScan &&
+      (!jobs.hasCandidates(now, this.selection.view) || this.#nextPriority(now) < 0) &&
+      readOffset < this.logEnd
+    )
       return this.#read(queue.slowRead, () => queue.scan());
     if (!queue.canReadAhead) return false;
-    if (jobs.head.readOffset < Math.max(source.backlogScanner.priorityEnd, source.backlogScanner.cancelEnd))
+    if (readOffset < Math.min(this.logEnd, Math.max(scanner.priorityEnd, scanner.cancelEnd)))
       return this.#read(queue.slowRead, () => queue.scan({ isAhead: true }));
-    const scanner = source.backlogScanner;
-    return (
-      scanner.position < this.logEnd && scanner.hasUnread && this.#read(queue.slowBacklogScan, () => scanner.step())
-    );
+    // The scanner needs no coordinator, and `heldCancels` applies the later cancels that it finds.
+    const isDue = Math.max(readOffset, scanner.position) < this.logEnd ? scanner.hasUnread : scanner.mayFindCancels;
+    return isDue && this.#read(queue.slowBacklogScan, () => scanner.step());
   }
 
   /**

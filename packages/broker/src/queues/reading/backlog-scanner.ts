@@ -8,6 +8,7 @@ import type { QueueContext, QueuePlace } from "../queue-context.ts";
 import { isCancel } from "../records/cancel-records.ts";
 import { jobHeaderEndsOf } from "../records/job-header-ends.ts";
 import { scanHeaders } from "./header-scan.ts";
+import type { HeldCancels } from "./held-cancels.ts";
 
 /**
  * Searches the headers of a queue's unread records for priorities and expiry times, without creating
@@ -25,6 +26,7 @@ export class BacklogScanner {
   readonly #place: QueuePlace;
   readonly #readOffset: () => number;
   readonly #tag: () => JobTag | undefined;
+  readonly #heldCancels: HeldCancels;
   #position = 0;
   /**
    * The expiry times found among the queue's unread records: the offset after the last record that has one, and
@@ -38,7 +40,14 @@ export class BacklogScanner {
    * @param tag returns the header and value that the group's filter selects, or undefined unless the filter
    *   selects records by just one header value.
    */
-  constructor(context: QueueContext, place: QueuePlace, readOffset: () => number, tag: () => JobTag | undefined) {
+  constructor(
+    context: QueueContext,
+    place: QueuePlace,
+    readOffset: () => number,
+    tag: () => JobTag | undefined,
+    heldCancels: HeldCancels,
+  ) {
+    this.#heldCancels = heldCancels;
     this.#tag = tag;
     this.#context = context;
     this.#place = place;
@@ -56,6 +65,17 @@ export class BacklogScanner {
     const { lookAheadEnd } = jobHeaderEndsOf(this.#place.leadership);
     const end = Math.min(lastStableOffset, lookAheadEnd, readOffset + queueLimits.trackedJobsMax);
     return Math.max(this.#position, readOffset) < end;
+  }
+
+  /** The offset below which the scanner has searched. */
+  get position(): number {
+    return this.#position;
+  }
+
+  /** Whether the records that are left to search may include a cancel. */
+  get mayFindCancels(): boolean {
+    const { cancelsEnd } = jobHeaderEndsOf(this.#place.leadership);
+    return Math.max(this.#position, this.#readOffset()) < cancelsEnd && this.hasUnread;
   }
 
   /** The offset up to which the queue must read to reach all records that are known to have expired; 0 if none has. */
@@ -99,7 +119,10 @@ export class BacklogScanner {
   #note(offset: number, headers: readonly RecordHeader[]): void {
     const { priority, expiresMs } = traitsOf(headers);
     if (priority > 0) this.priorityEnd = Math.max(this.priorityEnd, offset + 1);
-    if (isCancel({ rules: headers })) this.cancelEnd = Math.max(this.cancelEnd, offset + 1);
+    if (isCancel({ rules: headers })) {
+      this.cancelEnd = Math.max(this.cancelEnd, offset + 1);
+      this.#heldCancels.noteStable(offset, headers);
+    }
     if (expiresMs > 0) this.#expiries = { end: offset + 1, firstMs: Math.min(this.#expiries.firstMs, expiresMs) };
   }
 }

@@ -2,7 +2,7 @@
 
 import { ruleHeaders } from "@varve/coordinators";
 import { ClusterError, failureOf, type JobTag, type Offset, type Steps } from "@varve/model";
-import { batchSize, lastOffsetOf, type RecordHeader, RecordReader } from "@varve/record";
+import { batchSize, CommittedFilter, lastOffsetOf, type RecordHeader, RecordReader } from "@varve/record";
 import { releaseAll, runInSteps } from "@varve/runtime";
 import { unreadable } from "../../local-logs/unreadable.ts";
 import { jobHeadersMax } from "../limits.ts";
@@ -14,8 +14,8 @@ const readBytes = 1_048_576;
 type HeaderVisitor = (offset: number, headers: readonly RecordHeader[]) => void;
 
 /**
- * Makes one log read between the offsets `from` and `below`, and calls `visit` for each record with a header that
- * queues act on, such as a delay. It may also visit some records before `from`.
+ * Makes one log read between the offsets `from` and `below`, and calls `visit` for each committed record with a header
+ * that queues act on, such as a delay. It may also visit some records before `from`.
  * @param tag the header value that the group's filter selects, if any. Such groups share their reads.
  * @returns the offset at which to continue.
  * @throws {ClusterError} if the object store is unavailable.
@@ -41,14 +41,20 @@ export async function scanHeaders(
   // The queue itself reports what cannot be read, when it gets there.
   if ("kind" in read && read.kind === "damaged") return read.resumeAt;
   if (!("chunks" in read) || read.chunks.length === 0) return below;
-  return runInSteps(context.broker.clock, search(new RecordReader(context.broker.compression), read.chunks, visit));
+  const reader = new RecordReader(context.broker.compression);
+  return runInSteps(context.broker.clock, search(reader, read.chunks, new CommittedFilter(read.aborted), visit));
 }
 
 /**
  * Visits the records of these batches, and gives their buffers back to the pool.
  * @returns the offset after the last batch.
  */
-function* search(reader: RecordReader, chunks: readonly Uint8Array[], visit: HeaderVisitor): Steps<number> {
+function* search(
+  reader: RecordReader,
+  chunks: readonly Uint8Array[],
+  filter: CommittedFilter,
+  visit: HeaderVisitor,
+): Steps<number> {
   const visitRecord = () => {
     if (reader.headerCount === 0 || reader.headerCount > jobHeadersMax) return;
     const headers = reader.headers(ruleHeaders);
@@ -58,6 +64,7 @@ function* search(reader: RecordReader, chunks: readonly Uint8Array[], visit: Hea
   for (const chunk of chunks) {
     for (let at = 0; at < chunk.length; at += batchSize(chunk, at)) {
       next = lastOffsetOf(chunk, at) + 1;
+      if (filter.drops(chunk, at)) continue;
       try {
         reader.open(chunk, at, { verify: false });
         yield* reader.scan(visitRecord);

@@ -15,6 +15,8 @@ import type { RecordRun } from "../records/record-run.ts";
  * the queue has read some of them.
  */
 const cancelsMax = 10_000;
+/** The same for stable cancels. An acquire request needs only those that arrive while it chooses jobs. */
+const stableCancelsMax = 1_000;
 
 /**
  * Finds the committed cancel records above the last stable offset, where a queue cannot read, so that their jobs
@@ -50,7 +52,7 @@ export class HeldCancels {
     return this.#hasUnsearched || (this.#candidates.size > 0 && this.#endedProducers().length > 0);
   }
 
-  /** Whether any committed record above the last stable offset is known to cancel a job. */
+  /** Whether any committed record that the queue has not read is known to cancel a job. */
   get hasAny(): boolean {
     return this.#committed.size > 0;
   }
@@ -62,6 +64,17 @@ export class HeldCancels {
   cancels(offset: number, run: RecordRun): boolean {
     const jobId = headerOf(run, queueHeaders.jobId);
     return jobId.length > 0 && offset < (this.#committed.get(latin1Of(jobId)) ?? 0);
+  }
+
+  /** Notes an unread cancel below the last stable offset, so that it counts before the queue has read that far. */
+  noteStable(offset: number, rules: RecordRun["rules"]): void {
+    this.prune();
+    if (this.#committed.size < stableCancelsMax) this.#note(offset, rules);
+  }
+
+  #note(offset: number, rules: RecordRun["rules"]): void {
+    const jobId = latin1Of(headerOf({ rules }, queueHeaders.cancel));
+    this.#committed.set(jobId, Math.max(offset, this.#committed.get(jobId) ?? 0));
   }
 
   /** Forgets the job cancellations whose records the queue has read by now, and so has applied itself. */
@@ -126,11 +139,7 @@ export class HeldCancels {
     const { lastStableOffset } = this.#place.leadership;
     const { runs, nextOffset } =
       first < lastStableOffset ? { runs: [], nextOffset: lastStableOffset } : await this.#read(first);
-    for (const run of runs) {
-      if (!ended.has(run.offset)) continue;
-      const jobId = latin1Of(headerOf(run, queueHeaders.cancel));
-      this.#committed.set(jobId, Math.max(run.offset, this.#committed.get(jobId) ?? 0));
-    }
+    for (const { offset, rules } of runs) if (ended.has(offset)) this.#note(offset, rules);
     for (const [producerId, offsets] of this.#candidates) {
       const kept = offsets.filter((offset) => offset >= nextOffset || !ended.has(offset));
       if (kept.length === 0) this.#candidates.delete(producerId);

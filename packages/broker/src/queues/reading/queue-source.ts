@@ -101,6 +101,7 @@ export class QueueSource {
       place,
       () => jobs.head.readOffset,
       () => this.#filter.tag,
+      this.heldCancels,
     );
   }
 

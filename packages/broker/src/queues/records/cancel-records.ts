@@ -46,6 +46,6 @@ export function separateCancels(read: Omit<SeparatedRead, "cancels">): Separated
 }
 
 /** Copies the value of a record's queue header. The result is empty if the record lacks the header. */
-export function headerOf({ rules }: RecordRun, name: string): Uint8Array {
+export function headerOf({ rules }: Pick<RecordRun, "rules">, name: string): Uint8Array {
   return new Uint8Array(rules.findLast(({ key }) => key === name)?.value ?? []);
 }
