@@ -18,7 +18,7 @@ export class CallResults {
    * @param ended is called once every record has its result, since only then is the call's outcome known.
    */
   constructor(count: number, ended: CallEnded) {
-    // Not `new Array`, for the reason given at `Waiter`.
+    // Not `new Array`, for the reason given in pending-batch.ts.
     this.#results = Array.of();
     this.#results.length = count;
     this.#pending = count;

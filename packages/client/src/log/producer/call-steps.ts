@@ -162,7 +162,7 @@ function checkedBytesOf(records: readonly ProducerRecord[]): number {
 
 /** Maps a list's records, and names the one for which `convert` throws. A hole counts as an undefined record. */
 function mapNaming<From, To>(list: readonly From[], convert: (entry: From) => To): To[] {
-  // Not a literal, for the reason given at `Waiter`.
+  // Not a literal, for the reason given in pending-batch.ts.
   const converted = Array.of<To>();
   try {
     for (const entry of list) converted.push(convert(entry));
